@@ -15,7 +15,7 @@ class unreliable_store final : public local_store {
     using entry = stream::detail::keyed::record;
 
 public:
-    unreliable_store(checkpointer_simulation::stage& on, std::unique_ptr<local_store> inner,
+    unreliable_store(checkpointer_simulation::stage& on, std::shared_ptr<local_store> inner,
                      const job& around)
         : on_(on), inner_(std::move(inner)), job_(around) {}
 
@@ -47,7 +47,7 @@ public:
 
 private:
     checkpointer_simulation::stage& on_;
-    std::unique_ptr<local_store> inner_;
+    std::shared_ptr<local_store> inner_;
     const job& job_;
 };
 
@@ -78,24 +78,29 @@ private:
 /// Each record changes two tables at random. Plain maps, copied at each barrier, say what they
 /// hold. A steady job instead has large groups with one small change an epoch, so its journals are
 /// folded.
+/// A third table comes and goes: a worker's program either uses it, or may drop it.
 class keyed_tables final : public attachment {
 public:
-    using contents = std::array<std::map<int, std::string>, 2>; ///< by table
+    struct contents {
+        std::array<std::map<int, std::string>, 3> tables;
+        std::uint32_t last_drop = 0;  ///< its number
+        bool may_be_dropping = false; ///< the third table is not known to be gone
+    };
     using history = std::map<std::pair<epoch_name, std::uint32_t>, contents>;
 
     keyed_tables(world& w, std::unique_ptr<local_store> store, std::shared_ptr<history> truth,
                  bool is_steady)
-        : w_(w),
-          is_steady_(is_steady),
-          truth_(std::move(truth)),
-          state_(std::make_unique<unreliable_store>(w, std::move(store), w.around),
-                 {.max_pending_bytes = std::size_t{256} << w.below(10)}) {}
+        : w_(w), is_steady_(is_steady), truth_(std::move(truth)), store_(std::move(store)) {
+        start_program();
+    }
 
     bool restore(checkpointer& with, const checkpointer::restore& from) override {
         const epoch_name name = w_.around.judge.commit_of(from.epoch);
-        if (std::exchange(generation_, from.generation) != from.generation)
+        if (std::exchange(generation_, from.generation) != from.generation) {
             had_ = std::exchange(has_, {});
-        const bool is_restored = guarded([&] { return restore_.advance(w_, state_, with, from); });
+            if (program_->temporary && w_.one_in(4)) start_program();
+        }
+        const bool is_restored = guarded([&] { return advance_restore(with, from, name); });
         for (const std::uint32_t group : restore_.fetched)
             expect(!had_.contains({name, group}), "a survivor fetches a group that it has");
         if (!is_restored) return false;
@@ -105,21 +110,29 @@ public:
             expected_[group] = (*truth_)[{name, group}];
             w_.seen["kept group"] += had_.count({name, group});
             has_.emplace(name, group);
+        }
+        if (!is_steady_ && !program_->temporary && w_.one_in(2)) open_temporary();
+        for (auto& [group, plain] : expected_) {
+            if (program_->temporary) plain.may_be_dropping = false;
             check(group);
         }
         return true;
     }
     void update(const keyed_record& next) override {
         for (auto left = is_steady_ ? 0 : w_.below(6); left > 0; --left) {
-            change(hashed_, next.group, expected_.at(next.group)[0]);
-            change(ordered_, next.group, expected_.at(next.group)[1]);
+            change(program_->hashed, next.group, expected_.at(next.group).tables[0]);
+            change(program_->ordered, next.group, expected_.at(next.group).tables[1]);
         }
+        if (program_->temporary) change_temporary(next.group);
         if (w_.one_in(10)) check(next.group);
     }
-    void repair(const std::vector<std::uint32_t>& groups) override { state_.repair(groups); }
+    void repair(const std::vector<std::uint32_t>& groups) override {
+        program_->state.repair(groups);
+    }
     void seal(const epoch_name& name, checkpointer::snapshot& into) override {
         if (is_steady_) change_steadily();
-        into.journals = state_.seal(name.second);
+        if (!is_steady_ && !program_->temporary) drop_temporary();
+        into.journals = program_->state.seal(name.second);
         for (const auto& [group, append] : into.journals) {
             (*truth_)[{name, group}] = expected_.at(group);
             has_.emplace(name, group);
@@ -127,13 +140,79 @@ public:
         }
     }
     void commit(std::uint64_t epoch) override {
-        if (!state_.is_restored()) return;
-        guarded([&] { return state_.commit(epoch), true; });
+        if (!program_->state.is_restored()) return;
+        guarded([&] { return program_->state.commit(epoch), true; });
+        if (!is_steady_ && program_->state.is_dropped(temporary_id)) note_dropped();
         if (!expected_.empty()) check(expected_.begin()->first);
     }
 
 private:
     static constexpr int keys = 24;
+    static constexpr int temporary_id = 3;
+
+    struct program {
+        stream::keyed_state state;
+        stream::keyed_table<int, std::string> hashed = state.table<int, std::string>(1);
+        stream::ordered_table<int, std::string> ordered = state.ordered_table<int, std::string>(2);
+        std::optional<stream::expiring_table<int, std::string>> temporary = {};
+        std::uint32_t requested_drop = 0; ///< its number
+    };
+
+    /// A table cannot be closed, so it takes a new state to do without the third one.
+    void start_program() {
+        program_.emplace(
+            program{stream::keyed_state(std::make_unique<unreliable_store>(w_, store_, w_.around),
+                                        {.max_pending_bytes = std::size_t{256} << w_.below(10)})});
+        restore_ = {};
+        had_.clear();
+    }
+    bool advance_restore(checkpointer& with, const checkpointer::restore& from,
+                         const epoch_name& name) try {
+        return restore_.advance(w_, program_->state, with, from);
+    } catch (const stream::keyed_state_error&) {
+        bool is_due = false;
+        for (const auto& each : from.journals) is_due |= is_dropping((*truth_)[{name, each.first}]);
+        if (!is_due || !program_->temporary) throw;
+        ++w_.seen["restore during a drop"];
+        start_program();
+        throw failure("a table is being dropped"); // a generation fetches each group only once
+    }
+    bool is_dropping(const contents& group) const {
+        return group.may_be_dropping || group.last_drop < program_->requested_drop;
+    }
+    void open_temporary() try {
+        program_->temporary = program_->state.expiring_table<int, std::string>(temporary_id);
+        for (const auto& each : expected_)
+            w_.seen["reused id"] += each.second.last_drop != 0 ? 1U : 0U;
+    } catch (const stream::keyed_state_error&) {
+        expect(std::ranges::any_of(expected_, [&](auto& each) { return is_dropping(each.second); }),
+               "a table that nobody drops cannot be opened");
+    }
+    void change_temporary(std::uint32_t group) {
+        const int key = static_cast<int>(w_.below(keys)) - keys / 2;
+        expect((program_->temporary->update(group, key, {}) += 'v') ==
+                   (expected_.at(group).tables[2][key] += 'v'),
+               "a dropped entry is back, or another is lost");
+    }
+    /// Comes before a seal, which begins the drop in each group that has not had it.
+    void drop_temporary() {
+        if (w_.one_in(10)) {
+            program_->requested_drop = 1 + static_cast<std::uint32_t>(w_.now() / 10s);
+            program_->state.drop_table(temporary_id, program_->requested_drop);
+        }
+        for (auto& [group, plain] : expected_) {
+            if (plain.last_drop >= program_->requested_drop) continue;
+            w_.seen["dropped entry"] += std::exchange(plain.tables[2], {}).size();
+            plain.last_drop = program_->requested_drop;
+            plain.may_be_dropping = true;
+        }
+    }
+    void note_dropped() {
+        for (auto& [group, plain] : expected_) {
+            expect(plain.tables[2].empty(), "a table with entries counts as dropped");
+            w_.seen["finished drop"] += std::exchange(plain.may_be_dropping, false) ? 1U : 0U;
+        }
+    }
 
     bool guarded(const std::function<bool()>& action) try {
         return action();
@@ -155,28 +234,37 @@ private:
     }
     void change_steadily() {
         for (auto& [group, plain] : expected_) {
-            if (plain[0].empty()) hashed_.put(group, 0, plain[0][0] = std::string(3000, 'v'));
+            auto& [hashed, ordered, temporary] = plain.tables;
+            if (hashed.empty()) program_->hashed.put(group, 0, hashed[0] = std::string(3000, 'v'));
             const int key = static_cast<int>(w_.below(keys));
-            ordered_.put(group, key, plain[1][key] = std::to_string(1000 + w_.below(9000)));
+            program_->ordered.put(group, key, ordered[key] = std::to_string(1000 + w_.below(9000)));
         }
     }
     void check(std::uint32_t group) {
-        contents found;
-        for (int key = -keys / 2; key < keys / 2; ++key)
-            if (const auto value = hashed_.find(group, key)) found[0][key] = *value;
-        ordered_.scan(group, {}, {}, [&](int key, const std::string& value) {
+        const auto& expected = expected_.at(group).tables;
+        decltype(contents::tables) found;
+        for (int key = -keys / 2; key < keys / 2; ++key) {
+            if (const auto value = program_->hashed.find(group, key)) found[0][key] = *value;
+            if (!program_->temporary) continue;
+            if (const auto value = program_->temporary->find(group, key)) found[2][key] = *value;
+        }
+        if (program_->temporary)
+            expect(program_->temporary->next_due(group, {}).has_value() != found[2].empty(),
+                   "a drop has left timers, or taken them from entries");
+        else
+            found[2] = expected[2];
+        program_->ordered.scan(group, {}, {}, [&](int key, const std::string& value) {
             expect(found[1].empty() || found[1].rbegin()->first < key, "a scan is out of order");
             found[1][key] = value;
         });
-        expect(found == expected_.at(group), "the tables differ from the plain maps");
+        expect(found == expected, "the tables differ from the plain maps");
     }
 
     world& w_;
     bool is_steady_;
     std::shared_ptr<history> truth_;
-    stream::keyed_state state_;
-    stream::keyed_table<int, std::string> hashed_ = state_.table<int, std::string>(1);
-    stream::ordered_table<int, std::string> ordered_ = state_.ordered_table<int, std::string>(2);
+    std::shared_ptr<local_store> store_;
+    std::optional<program> program_;
     paced_restore restore_;
     std::uint64_t generation_ = 0;
     std::map<std::uint32_t, contents> expected_;
