@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../../containers/prefetch.hpp"
+#include "block_leaf.hpp"
 #include "local_store.hpp"
 
 #include <algorithm>
@@ -14,49 +14,49 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace joinery::stream::detail::keyed {
 
 /// The local store in memory.
 ///
-/// State      for each group its sorted records, in blocks of about a kilobyte.
+/// State      for each group its sorted records in blocks, and the blocks in leaves.
 /// Invariant  a block has the keys from its separator to before the next. The first separator is
 ///            empty.
-/// Cost       about 1.2 times the bytes of the records. A change rewrites its block.
+/// Cost       about 1.2 times the bytes of the records.
 class block_store final : public local_store {
 public:
     std::optional<std::string_view> get(std::uint32_t group, std::string_view key) override {
-        std::string_view rest = block_of(blocks_of(group), key)->second;
-        containers::prefetch_lines(rest.data(), (std::min)(rest.size(), max_block) / 64);
-        while (const auto next = take_record(rest))
-            if (next->key == key) return next->value;
-        return std::nullopt;
+        const block_leaf& leaf = leaf_of(leaves_of(group), key)->second;
+        return leaf.blocks()[leaf.index_of(key)].find(key);
     }
     void scan(std::uint32_t group, std::string_view from, std::string_view to,
               visitor visit) override {
-        blocks& all = blocks_of(group);
-        for (auto block = block_of(all, from); block != all.end(); ++block)
-            for (std::string_view rest = block->second; const auto next = take_record(rest);)
-                if (next->key >= to || (next->key >= from && !visit(*next))) return;
+        leaves& all = leaves_of(group);
+        auto leaf = leaf_of(all, from);
+        for (std::size_t first = leaf->second.index_of(from); leaf != all.end(); ++leaf, first = 0)
+            for (const record_block& block : leaf->second.blocks().subspan(first))
+                for (std::string_view rest = block.bytes(); const auto next = take_record(rest);)
+                    if (next->key >= to || (next->key >= from && !visit(*next))) return;
     }
     void apply(std::uint32_t group, std::span<const record> records) override {
-        blocks& all = blocks_of(group);
+        leaves& all = leaves_of(group);
         while (!records.empty()) {
-            const auto after = all.upper_bound(records.front().key), block = std::prev(after);
+            const auto after = all.upper_bound(records.front().key), leaf = std::prev(after);
             const auto is_later = [&](const record& each) {
                 return after != all.end() && each.key >= after->first;
             };
             const auto count =
                 wire::as_size(std::ranges::find_if(records, is_later) - records.begin());
-            merge(block->second, records.first(count));
-            replace(all, block);
+            leaf->second.apply(records.first(count), buffers_);
+            rebalance(all, leaf);
             records = records.subspan(count);
         }
-        if (merged_.capacity() > 64 * max_block) std::string().swap(merged_);
+        if (buffers_.merged.capacity() > max_kept_buffer) std::string().swap(buffers_.merged);
     }
     void clear(std::uint32_t group) override {
-        blocks_of(group).clear();
+        leaves_of(group).clear();
         drop_staged(group);
     }
 
@@ -74,71 +74,35 @@ public:
     void drop_staged(std::uint32_t group) override { staged_.erase(group); }
 
 private:
-    using blocks = std::map<std::string, std::string, std::less<>>; ///< by separator
-    static constexpr std::size_t max_block = 1024;
+    using leaves = std::map<std::string, block_leaf, std::less<>>; ///< by first separator
+    /// Adding a block moves all of its leaf, while small leaves make the map deep.
+    static constexpr std::size_t max_leaf_blocks = 128, min_leaf_blocks = max_leaf_blocks / 8;
+    static constexpr std::size_t max_kept_buffer = std::size_t{64} << 10U;
 
-    blocks& blocks_of(std::uint32_t group) {
+    leaves& leaves_of(std::uint32_t group) {
         if (group >= groups_.size()) groups_.resize(std::size_t{group} + 1);
         if (groups_[group].empty()) groups_[group].emplace();
         return groups_[group];
     }
-    static blocks::iterator block_of(blocks& all, std::string_view key) {
+    static leaves::iterator leaf_of(leaves& all, std::string_view key) {
         return std::prev(all.upper_bound(key));
     }
-
-    void merge(std::string_view block, std::span<const record> changes) {
-        containers::prefetch_lines(block.data(), (std::min)(block.size(), max_block) / 64);
-        merged_.clear();
-        for (const record& change : changes) {
-            std::string_view from_key = block, after_next = block;
-            std::optional<record> next = take_record(after_next);
-            for (; next && next->key < change.key; next = take_record(after_next))
-                from_key = after_next;
-            merged_ += block.substr(0, block.size() - from_key.size());
-            block = next && next->key == change.key ? after_next : from_key;
-            if (!change.is_tombstone()) append(merged_, change);
+    /// Joins a small leaf to its predecessor, and splits a large one.
+    static void rebalance(leaves& all, leaves::iterator leaf) {
+        if (leaf->second.blocks().size() < min_leaf_blocks && leaf != all.begin()) {
+            std::prev(leaf)->second.absorb(std::move(leaf->second));
+            leaf = std::prev(all.erase(leaf));
         }
-        merged_ += block;
-    }
-    // The block gets the merged records. It is split if they are many, and dropped if they are few.
-    void replace(blocks& all, blocks::iterator block) {
-        std::string_view rest = merged_;
-        if (rest.size() < max_block / 8 && block != all.begin()) {
-            std::string& previous = std::prev(block)->second;
-            if (rest.empty() || previous.size() + rest.size() <= max_block) {
-                assign(previous, previous + merged_);
-                all.erase(block);
-                return;
-            }
+        if (leaf->second.blocks().size() <= max_leaf_blocks) return;
+        for (block_leaf& part : leaf->second.split(max_leaf_blocks / 2)) {
+            std::string separator = part.blocks().front().separator();
+            all.emplace_hint(std::next(leaf), std::move(separator), std::move(part));
         }
-        while (rest.size() > max_block) {
-            const std::string_view whole = rest;
-            const std::size_t wanted = (std::min)(whole.size() / 2, max_block * 3 / 4);
-            std::string_view last_key;
-            while (whole.size() - rest.size() < wanted) last_key = take_record(rest).value().key;
-            assign(block->second, whole.substr(0, whole.size() - rest.size()));
-            if (rest.empty()) return;
-            block = all.emplace_hint(std::next(block), separator(last_key, rest), std::string());
-        }
-        assign(block->second, rest);
-    }
-    /// The shortest key that parts `last_key` from the first of the records.
-    static std::string_view separator(std::string_view last_key, std::string_view records) {
-        const std::string_view key = take_record(records).value().key;
-        return key.substr(0, wire::as_size(std::ranges::mismatch(key, last_key).in1 - key.begin()) +
-                                 1);
-    }
-    // A string that grows by itself doubles its capacity.
-    static void assign(std::string& block, std::string_view bytes) {
-        if (bytes.size() <= block.capacity() && bytes.size() >= block.capacity() * 3 / 4)
-            block = bytes;
-        else
-            std::string(bytes).swap(block);
     }
 
-    std::vector<blocks> groups_;
+    std::vector<leaves> groups_;
     std::map<std::uint32_t, std::map<std::uint64_t, std::string>> staged_; ///< by group and offset
-    std::string merged_;
+    block_leaf::buffers buffers_;
 };
 
 } // namespace joinery::stream::detail::keyed

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "local_store.hpp"
+#include "record_sort.hpp"
 
 #include <algorithm>
 #include <cstddef>

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "../../checkpointer_events.hpp"
+#include "record_sort.hpp"
 #include "records.hpp"
 
 #include <algorithm>
@@ -47,7 +48,7 @@ public:
     std::size_t memory() const { return bytes_.size() + records_.size() * sizeof(record); }
     /// By key. Sorting waits for the first use, so that the barrier does not wait for it.
     std::span<const record> records() const {
-        if (!std::exchange(is_sorted_, true)) std::ranges::sort(records_, {}, &record::key);
+        if (!std::exchange(is_sorted_, true)) keep_latest(records_);
         return records_;
     }
     std::string_view bytes() const { return bytes_; }

@@ -7,7 +7,6 @@
 #include "../../../wire/codec.hpp"
 #include "../../keyed_state_error.hpp"
 
-#include <algorithm>
 #include <array>
 #include <cstddef>
 #include <cstdint>
@@ -15,7 +14,6 @@
 #include <span>
 #include <string>
 #include <string_view>
-#include <vector>
 
 namespace joinery::stream::detail::keyed {
 
@@ -41,6 +39,7 @@ struct record {
 };
 
 inline void append_varint(std::string& to, std::uint64_t number) {
+    if (number < 0x80U) return to.push_back(static_cast<char>(number));
     std::array<std::byte, wire::max_varint> digits{};
     to += text_of(std::span(digits).first(wire::store_varint(digits.data(), number)));
 }
@@ -75,7 +74,7 @@ inline std::optional<std::size_t> take_length(std::string_view& from) {
     return std::nullopt;
 }
 /// Takes a record off the front. If the bytes end within it, they stay as they are.
-inline std::optional<record> take_record(std::string_view& from) {
+inline std::optional<record> take_any_record(std::string_view& from) {
     std::string_view rest = from;
     const std::optional<std::size_t> key_size = take_length(rest), tag = take_length(rest);
     if (!key_size || !tag) return std::nullopt;
@@ -84,6 +83,25 @@ inline std::optional<record> take_record(std::string_view& from) {
     from = rest.substr(*key_size + value_size);
     return record{{rest.data(), *key_size},
                   {*tag == 0 ? nullptr : rest.data() + *key_size, value_size}};
+}
+/// The same with a short path for an entry whose lengths have one byte each. Searches in blocks
+/// spend their time here.
+[[gnu::always_inline]] inline std::optional<record> take_record(std::string_view& from) {
+    if (from.size() > 2) {
+        const std::size_t key_size = static_cast<unsigned char>(from[0]);
+        const std::size_t tag = static_cast<unsigned char>(from[1]);
+        const std::size_t size = 2 + key_size + tag - 1;
+        if (key_size < 0x80U && tag < 0x80U && tag != 0 && size <= from.size()) {
+            const char* const key = from.data() + 2;
+            from.remove_prefix(size);
+            return record{{key, key_size}, {key + key_size, tag - 1}};
+        }
+    }
+    // Passing a copy lets the caller keep `from` in registers.
+    std::string_view rest = from;
+    const std::optional<record> result = take_any_record(rest);
+    from = rest;
+    return result;
 }
 
 /// Each append begins with a record without a key. Its value is the format and the group's live
@@ -101,14 +119,6 @@ inline std::uint64_t live_bytes_in(const record& header) {
     const std::uint64_t live_bytes = r.varint();
     if (!is_known || !r.ok() || r.left() != 0) refuse_journal("has an unknown format");
     return live_bytes;
-}
-
-/// Sorts by key, and keeps the last record of each.
-inline void keep_latest(std::vector<record>& records) {
-    std::ranges::stable_sort(records, {}, &record::key);
-    const auto has_same_key = [](const record& a, const record& b) { return a.key == b.key; };
-    records.erase(records.begin(),
-                  std::unique(records.rbegin(), records.rend(), has_same_key).base());
 }
 
 } // namespace joinery::stream::detail::keyed
