@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "detail/keyed/expiry_timers.hpp"
 #include "detail/keyed/open_table.hpp"
 #include "timer_table.hpp"
 #include "timestamp.hpp"
@@ -19,7 +20,8 @@ namespace joinery::stream {
 /// expire passes its deadline.
 ///
 /// Invariant  each entry has a timer at or before its deadline.
-/// Cost       a later deadline changes no timer: the timer moves when it is due.
+/// Cost       a later deadline changes no timer: the timer moves when it is due. Erasing an entry
+///            cancels its timer, or after a later deadline checks a few others for stale ones.
 template <class Key, class Value = std::monostate>
 class expiring_table {
     using entry = detail::keyed::with_deadline<Value>;
@@ -40,14 +42,11 @@ public:
     /// As keyed_table::update. The entry's deadline becomes this one, unless it has a later one.
     Value& update(std::uint32_t group, key_view key, timestamp deadline) const {
         deadline = (std::min)(deadline, end_of_time);
-        const auto [found, is_new] = layer_->open(group, layer_->encode(key));
-        if (is_new) timers_.set(group, deadline, key);
-        found.deadline = is_new ? deadline : (std::max)(found.deadline, deadline);
+        entry& found = with_timers(group).open(key, deadline);
+        found.deadline = (std::max)(found.deadline, deadline);
         return found.value;
     }
-    bool erase(std::uint32_t group, key_view key) const {
-        return layer_->erase(group, layer_->encode(key));
-    }
+    bool erase(std::uint32_t group, key_view key) const { return with_timers(group).erase(key); }
 
     /// When expire_next has work to do, unless that is after `now`.
     std::optional<timestamp> next_due(std::uint32_t group, timestamp now) const {
@@ -60,7 +59,7 @@ public:
             const std::optional<entry> found = layer_->find(group, layer_->encode(key));
             if (!found) return;
             if (found->deadline > time) return timers_.set(group, found->deadline, key);
-            erase(group, key);
+            layer_->erase(group, layer_->encode(key));
             on_expiry(found->deadline, key, found->value);
         });
     }
@@ -75,6 +74,10 @@ public:
     }
 
 private:
+    detail::keyed::expiry_timers<Key, Value> with_timers(std::uint32_t group) const {
+        return {*layer_, *timers_.layer_, group};
+    }
+
     layer* layer_;
     timer_table<Key> timers_;
 };

@@ -14,6 +14,9 @@
 
 namespace joinery::stream {
 
+template <class Key, class Value>
+class expiring_table;
+
 /// Timers in a keyed_state: for each key group a set of times, each with a key. The caller says
 /// what time it is, so they serve event time and processing time alike. A handle, as a keyed_table
 /// is.
@@ -61,6 +64,9 @@ public:
     }
 
 private:
+    template <class, class>
+    friend class expiring_table;
+
     const std::string& encode(timestamp time, key_view key) const {
         return layer_->encode(entry((std::min)(time, end_of_time), key));
     }

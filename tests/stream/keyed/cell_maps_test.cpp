@@ -15,7 +15,8 @@ TEST_CASE("hashed cells equal a plain map, and stay in their places") {
     for (const unsigned keys : {3U, 2000U, 8U, 100U}) {
         std::map<std::string, const unsigned*> places;
         for (unsigned step = 0; step < 10 * keys; ++step) {
-            const std::string key = std::to_string(random() % keys);
+            const std::size_t number = random() % keys;
+            const std::string key = std::to_string(number) + std::string(number % 40, 'k');
             const auto known = places.find(key);
             REQUIRE(cells.find(key) == (known == places.end() ? nullptr : known->second));
             if (known == places.end()) {
@@ -28,7 +29,7 @@ TEST_CASE("hashed cells equal a plain map, and stay in their places") {
             REQUIRE(cells.empty() == places.empty());
         }
         std::map<std::string, const unsigned*> visited;
-        cells.for_each([&](const std::string& key, const unsigned& cell) { visited[key] = &cell; });
+        cells.for_each([&](auto key, const unsigned& cell) { visited[std::string(key)] = &cell; });
         CHECK(visited == places);
         cells.clear();
         CHECK(cells.empty());

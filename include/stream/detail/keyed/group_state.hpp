@@ -55,7 +55,10 @@ public:
         bool goes_on = true;
         const auto visit_changes_before = [&](std::string_view key) {
             for (; goes_on && changes.current() && changes.current()->key < key; changes.advance())
-                goes_on = changes.current()->is_tombstone() || visit(*changes.current());
+                if (changes.current()->is_tombstone())
+                    ++passed_tombstones_;
+                else
+                    goes_on = visit(*changes.current());
         };
         store_.scan(id_, from, to, [&](const record& stored) {
             visit_changes_before(stored.key);
@@ -65,6 +68,8 @@ public:
         });
         visit_changes_before(to);
     }
+    /// How many tombstones of layers all scans have stepped over.
+    std::uint64_t passed_tombstones() const { return passed_tombstones_; }
 
     // Epochs
     checkpoint_append seal(std::uint64_t epoch, change_list changes) {
@@ -184,6 +189,7 @@ private:
     std::optional<checkpoint_version> stored_version_;
     std::uint64_t stored_live_bytes_ = 0, staged_bytes_ = 0;
     std::deque<layer> layers_;
+    mutable std::uint64_t passed_tombstones_ = 0;
 
     checkpoint_journal journal_;
     std::uint64_t live_bytes_ = 0; ///< the records of all entries

@@ -33,6 +33,12 @@ namespace joinery::stream::detail::keyed {
 template <class Key, class Value, bool IsOrdered>
 class open_table final : public open_layer {
 public:
+    /// For a user that visits a group's keys a few at a time. It lasts until the next restore.
+    struct rotation {
+        std::string position;
+        std::size_t added = 0; ///< keys since the last visit
+    };
+
     open_table(state_core& core, std::uint8_t id)
         : core_(core),
           schema_(core, id),
@@ -55,42 +61,58 @@ public:
     const std::string& begin_of_keys() const { return prefix_; }
     const std::string& end_of_keys() const { return end_; }
 
-    bool contains(std::uint32_t group, const std::string& key) {
+    /// The value if it has changed in this epoch, or null.
+    const Value* find_changed(std::uint32_t group, const std::string& key) {
+        const cell* found = slot_of(group).cells.find(key);
+        return found != nullptr ? &found->value : nullptr;
+    }
+    /// The bytes of a value that has not. They hold until the next call to any table.
+    std::optional<std::string_view> find_sealed(std::uint32_t group, const std::string& key) {
         slot& own = slot_of(group);
-        return own.cells.find(key) != nullptr || (!own.erased.contains(key) && sealed(own, key));
+        if (own.erased.contains(key)) return std::nullopt;
+        const std::optional<std::string_view> bytes = sealed(own, key);
+        own.last_read.key = key;
+        own.last_read.size = bytes ? size_of({key, *bytes}) : 0;
+        return bytes;
+    }
+    bool contains(std::uint32_t group, const std::string& key) {
+        return find_changed(group, key) != nullptr || find_sealed(group, key);
     }
     std::optional<Value> find(std::uint32_t group, const std::string& key) {
-        slot& own = slot_of(group);
-        if (const cell* found = own.cells.find(key)) return found->value;
-        const auto bytes = own.erased.contains(key) ? std::nullopt : sealed(own, key);
-        return bytes ? std::optional(decoded(own, key, *bytes).value) : std::nullopt;
+        if (const Value* changed = find_changed(group, key)) return *changed;
+        const auto bytes = find_sealed(group, key);
+        return bytes ? std::optional(decoded(slot_of(group), key, *bytes).value) : std::nullopt;
     }
     /// The value for a change, and whether it is new.
     std::pair<Value&, bool> open(std::uint32_t group, const std::string& key) {
         slot& own = slot_of(group);
         ++core_.writes;
-        if (cell* found = own.cells.find(key)) return {growth_.watch(found->value), false};
+        if (cell* found = own.cells.find(key)) return {watch(*found), false};
 
         const auto erased = own.erased.extract(key);
-        const auto bytes = erased ? std::nullopt : sealed(own, key);
+        const bool is_absent = erased || (own.last_read.size == 0 && own.last_read.key == key);
+        const auto bytes = is_absent ? std::nullopt : sealed(own, key);
         cell made =
             bytes ? decoded(own, key, *bytes) : cell{.sealed_size = erased ? erased.mapped() : 0};
         core_.open_memory += cell_memory + (bytes ? made.sealed_size : key.size());
-        return {growth_.watch(own.cells.add(key, std::move(made)).value), !bytes};
+        if (bytes) made.account = growth_.account_for(bytes->size(), made.unknown);
+        return {watch(own.cells.add(key, std::move(made))), !bytes};
     }
     bool erase(std::uint32_t group, const std::string& key) {
         slot& own = slot_of(group);
         ++core_.writes;
-        growth_.settle();
         std::size_t sealed_size = 0;
         if (const cell* changed = own.cells.find(key)) {
             sealed_size = changed->sealed_size;
+            growth_.release(changed->account);
             own.cells.erase(key);
             core_.open_memory -= (std::min)(cell_memory + key.size(), core_.open_memory);
         } else {
-            const auto bytes = own.erased.contains(key) ? std::nullopt : sealed(own, key);
-            if (!bytes) return false;
-            sealed_size = size_of({key, *bytes});
+            growth_.settle();
+            if (own.erased.contains(key)) return false;
+            if (own.last_read.key != key) find_sealed(group, key);
+            sealed_size = own.last_read.size;
+            if (sealed_size == 0) return false;
         }
         if (sealed_size != 0) {
             own.erased.emplace(key, sealed_size);
@@ -105,20 +127,22 @@ public:
         slot& own = slot_of(group);
         const std::string* changed = own.cells.first(from);
         const bool has_changed = changed != nullptr && *changed < to;
-        if (has_changed) to = *changed;
-        if (own.floor < to)
-            if (std::string key = first_sealed(own, from); key < to) return key;
+        const std::string_view limit = has_changed ? *changed : to;
+        if (own.floor < limit && from < limit)
+            if (std::string key = first_sealed(own, from, to); key < limit) return key;
         return has_changed ? std::optional(*changed) : std::nullopt;
     }
+    rotation& rotation_of(std::uint32_t group) { return slot_of(group).visits; }
 
     void check_type(std::uint32_t group) override { slot_of(group); }
     void seal(std::uint32_t group, change_list& into) override {
         slot& own = slot_of(group);
         growth_.cancel();
         own.window.clear();
+        own.last_read = {};
         if (own.cells.empty() && own.erased.empty()) return own.cells.clear();
         schema_.complete(own.catalog, into);
-        own.cells.for_each([&](const std::string& key, const cell& entry) {
+        own.cells.for_each([&](std::string_view key, const cell& entry) {
             into.add({key, encoded(entry)}, entry.sealed_size);
         });
         for (const auto& [key, sealed_size] : own.erased) into.add({key}, sealed_size);
@@ -134,10 +158,17 @@ public:
 
 private:
     using codec = value_codec<Value>;
+    using account_type = typename growth_meter<Value>::account;
     struct cell {
         Value value{};
         [[no_unique_address]] typename codec::unknown unknown = {};
         std::size_t sealed_size = 0; ///< of the record that it replaces
+        [[no_unique_address]] account_type account = {};
+    };
+    /// A change often follows a read of the same key, and then need not ask the store again.
+    struct sealed_read {
+        std::string key;
+        std::size_t size = 0; ///< of its record; 0 if it has none
     };
     struct slot {
         const group_state& group;
@@ -145,10 +176,14 @@ private:
         std::conditional_t<IsOrdered, sorted_cells<cell>, hashed_cells<cell>> cells = {};
         std::unordered_map<std::string, std::size_t> erased = {}; ///< with their sealed sizes
         key_window window = {};
+        sealed_read last_read = {};
+        rotation visits = {floor};
         typename table_schema<Key, Value>::catalog_entry catalog = {};
     };
     static constexpr std::size_t node_memory = sizeof(std::string) + 48;
-    static constexpr std::size_t cell_memory = node_memory + sizeof(cell);
+    /// A node's share also covers the cell's account.
+    static constexpr std::size_t cell_memory =
+        node_memory + sizeof(cell) - (std::is_empty_v<account_type> ? 0 : sizeof(account_type));
 
     slot& slot_of(std::uint32_t group) {
         core_.require_restored("the use of a table");
@@ -161,6 +196,7 @@ private:
         return *(slots_[group] = std::move(made));
     }
 
+    Value& watch(cell& changed) { return growth_.watch(changed.value, changed.account); }
     std::optional<std::string_view> sealed(const slot& own, std::string_view key) {
         if (!IsOrdered || !own.window.covers(key))
             return core_.guarded([&] { return own.group.find(key); });
@@ -180,17 +216,15 @@ private:
                                     " exceeds 256 MiB");
         return text_of(writer_.bytes());
     }
-    /// The least sealed key that is not erased, or end_. The floor spares it the erased ones at the
-    /// front, and the store's tombstones.
-    std::string first_sealed(slot& own, std::string_view from) {
+    /// The least sealed key that is not erased, or one not less than `to`. A search from the floor
+    /// ignores `to`, so that the new floor answers the next calls for timers that are not due.
+    std::string first_sealed(slot& own, std::string_view from, std::string_view to) {
         const bool is_least = from <= own.floor;
-        std::string key(is_least ? own.floor : from);
-        for (;; key += '\0') {
-            const record* entry =
-                core_.guarded([&] { return own.window.seek(own.group, key, end_); });
-            key = entry != nullptr ? entry->key : std::string_view(end_);
-            if (!own.erased.contains(key)) break;
-        }
+        const auto is_erased = [&](const std::string& key) { return own.erased.contains(key); };
+        std::string key = core_.guarded([&] {
+            return is_least ? own.window.seek(own.group, own.floor, end_, is_erased)
+                            : own.window.seek(own.group, from, to, is_erased);
+        });
         if (is_least) own.floor = key;
         return key;
     }
