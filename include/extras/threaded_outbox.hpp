@@ -44,6 +44,8 @@ struct threaded_outbox_options {
     bool accepts_any_sink = false;
     /// One transaction of Kafka for the output of many key groups, and a few producers in place of
     /// one for each group. It changes nothing unless open() returns exactly a kafka_sink.
+    /// open() is then called once, and `connections` threads serve restores and large or failed
+    /// steps, beside one for the shared transactions.
     bool shares_transactions = false;
 };
 

@@ -83,13 +83,13 @@ public:
         const std::set<stream::sink_slot> kept(owned.begin(), owned.end());
         for (auto& [slot, state] : states_) {
             state.is_fenced = state.is_fenced && is_successor && kept.contains(slot);
-            forgive(state);
+            clear_failure(state);
         }
     }
     /// Steps under way end too, unless they are written already.
     void drop_waiting() {
         waiting_.clear();
-        for (lane& each : lanes_) each.is_outdated = true;
+        for (lane_state& each : lanes_) each.is_outdated = true;
     }
     /// `now` is the time of any steady clock.
     void push(sized_step<Step> next, milliseconds now) {
@@ -112,25 +112,25 @@ public:
         });
     }
     std::optional<kafka_operation> next(std::size_t index) {
-        lane& worker = lanes_[index];
-        if (!worker.operation) index == shared_lane ? begin_shared(worker) : begin_single(worker);
-        return worker.operation;
+        lane_state& lane = lanes_[index];
+        if (!lane.operation) index == shared_lane ? begin_shared(lane) : begin_single(lane);
+        return lane.operation;
     }
     /// Only done() of the same lane changes them.
     const step_list& steps(std::size_t index) const { return lanes_[index].steps; }
 
     void done(std::size_t index, kafka_outcome outcome, milliseconds now) {
-        lane& worker = lanes_[index];
-        assert(worker.operation);
-        const kafka_operation last = *std::exchange(worker.operation, std::nullopt);
+        lane_state& lane = lanes_[index];
+        assert(lane.operation);
+        const kafka_operation last = *std::exchange(lane.operation, std::nullopt);
         switch (last.what) {
-            case kind::read: return on_read(worker, last.slot, std::move(outcome));
-            case kind::fence: return on_fence(worker, last.slot, outcome);
-            case kind::write: return on_write(worker, std::move(outcome));
-            case kind::check: return on_check(worker, last.slot, std::move(outcome));
-            case kind::commit: return on_commit(worker, std::move(outcome));
-            case kind::abort: return on_abort(worker, outcome.is_open, now);
-            case kind::close: return worker.producer.reset();
+            case kind::read: return on_read(lane, last.slot, std::move(outcome));
+            case kind::fence: return on_fence(lane, last.slot, outcome);
+            case kind::write: return on_write(lane, std::move(outcome));
+            case kind::check: return on_check(lane, last.slot, std::move(outcome));
+            case kind::commit: return on_commit(lane, std::move(outcome));
+            case kind::abort: return on_abort(lane, outcome.is_open, now);
+            case kind::close: return lane.producer.reset();
         }
     }
 
@@ -149,7 +149,7 @@ private:
         bool has_failed = false; ///< its step goes alone
         bool is_busy = false;    ///< a lane has its step
     };
-    struct lane {
+    struct lane_state {
         std::optional<kafka_operation> operation;
         std::optional<stream::sink_slot> producer; ///< whose id it has
         task purpose = task::none;
@@ -171,7 +171,7 @@ private:
         return std::make_exception_ptr(stream::store_failure(
             "Kafka cannot read the key of partition " + std::to_string(slot.index()) + ": " + why));
     }
-    static void forgive(slot_state& state) {
+    static void clear_failure(slot_state& state) {
         state.has_failed = false;
         state.backoff_cause = nullptr;
         state.delays.reset();
@@ -199,165 +199,164 @@ private:
                });
     }
 
-    void take(lane& worker, typename step_list::iterator next, task purpose) {
+    void take(lane_state& lane, typename step_list::iterator next, task purpose) {
         states_.at(next->step.slot).is_busy = true;
-        worker.steps.splice(worker.steps.end(), waiting_, next);
-        worker.purpose = purpose;
-        worker.is_outdated = false;
+        lane.steps.splice(lane.steps.end(), waiting_, next);
+        lane.purpose = purpose;
+        lane.is_outdated = false;
     }
-    void begin_single(lane& worker) {
+    void begin_single(lane_state& lane) {
         const auto best = std::ranges::min_element(
             waiting_, {}, [this](const sized_step<Step>& each) { return task_for(each); });
         const task purpose = best == waiting_.end() ? task::none : task_for(*best);
         if (purpose >= task::share) return;
-        worker.operation = {purpose == task::fence ? kind::fence : kind::read, best->step.slot};
-        take(worker, best, purpose);
+        lane.operation = {purpose == task::fence ? kind::fence : kind::read, best->step.slot};
+        take(lane, best, purpose);
     }
-    void begin_shared(lane& worker) {
-        if (must_close_carrier()) return close(worker);
+    void begin_shared(lane_state& lane) {
+        if (must_close_carrier()) return close(lane);
         std::size_t bytes = 0;
         for (auto rest = waiting_.begin(); rest != waiting_.end();) {
             const auto each = rest++;
             if (task_for(*each) != task::share) continue;
             bytes += each->bytes;
             if (bytes > max_bytes_) break;
-            take(worker, each, task::share);
+            take(lane, each, task::share);
         }
-        if (worker.steps.empty()) return;
+        if (lane.steps.empty()) return;
         // Read before fencing: a former owner must find that the slot has moved on.
-        worker.operation = {worker.producer ? kind::write : kind::read,
-                            worker.steps.front().step.slot};
+        lane.operation = {lane.producer ? kind::write : kind::read, lane.steps.front().step.slot};
     }
 
-    void on_read(lane& worker, stream::sink_slot slot, kafka_outcome outcome) {
+    void on_read(lane_state& lane, stream::sink_slot slot, kafka_outcome outcome) {
         slot_state& state = states_.at(slot);
-        const Step& step = worker.steps.front().step;
+        const Step& step = lane.steps.front().step;
         state.key.reset();
-        if (worker.is_outdated) return finish(worker);
+        if (!outcome.failure && !outcome.is_open) state.key = outcome.key;
+        if (lane.is_outdated) return finish(lane);
         if (outcome.failure) {
-            fail(worker, slot, outcome.failure);
-        } else if (outcome.is_open && worker.purpose == task::go_alone && !worker.producer) {
-            worker.operation = {kind::fence, slot};
+            fail(lane, slot, outcome.failure);
+        } else if (outcome.is_open && lane.purpose == task::go_alone && !lane.producer) {
+            lane.operation = {kind::fence, slot};
             return;
         } else if (outcome.is_open) {
             if (!is_commit(step)) state.is_fenced = false;
-            fail(worker, slot, key_failure(slot, "a transaction is open there"));
-        } else if (state.key = outcome.key; !is_commit(step) || outcome.key != step.from) {
-            answer_first(worker, std::move(outcome.key));
-        } else if (worker.purpose != task::read) {
-            worker.operation = {worker.producer ? kind::write : kind::fence, slot};
+            fail(lane, slot, key_failure(slot, "a transaction is open there"));
+        } else if (!is_commit(step) || outcome.key != step.from) {
+            answer_first(lane, std::move(outcome.key));
+        } else if (lane.purpose != task::read) {
+            lane.operation = {lane.producer ? kind::write : kind::fence, slot};
             return;
         }
-        finish(worker);
+        finish(lane);
     }
-    void on_fence(lane& worker, stream::sink_slot slot, const kafka_outcome& outcome) {
-        worker.producer = slot;
-        const bool is_wanted = !worker.is_outdated && !worker.steps.empty();
+    void on_fence(lane_state& lane, stream::sink_slot slot, const kafka_outcome& outcome) {
+        lane.producer = slot;
+        const bool is_wanted = !lane.is_outdated && !lane.steps.empty();
         if (is_wanted && outcome.failure) {
-            fail(worker, slot, outcome.failure);
-        } else if (is_wanted && worker.purpose == task::fence) {
+            fail(lane, slot, outcome.failure);
+        } else if (is_wanted && lane.purpose == task::fence) {
             states_.at(slot).is_fenced = true;
         } else if (is_wanted) {
             // The fence may have completed a commit.
-            worker.operation = {kind::read, slot};
+            lane.operation = {kind::read, slot};
             return;
         }
-        release(worker);
-        close(worker);
+        release(lane);
+        close(lane);
     }
-    void on_write(lane& worker, kafka_outcome outcome) {
-        if (outcome.failure) return abort(worker, std::move(outcome));
-        worker.unchecked = worker.steps.begin();
-        worker.operation = {kind::check, worker.unchecked->step.slot};
+    void on_write(lane_state& lane, kafka_outcome outcome) {
+        if (outcome.failure) return abort(lane, std::move(outcome));
+        lane.unchecked = lane.steps.begin();
+        lane.operation = {kind::check, lane.unchecked->step.slot};
     }
-    void on_check(lane& worker, stream::sink_slot slot, kafka_outcome outcome) {
-        if (!outcome.failure && (outcome.is_open || outcome.key != worker.unchecked->step.from))
+    void on_check(lane_state& lane, stream::sink_slot slot, kafka_outcome outcome) {
+        if (!outcome.failure && (outcome.is_open || outcome.key != lane.unchecked->step.from))
             outcome.failure = key_failure(slot, "another producer has written there");
-        if (outcome.failure) return abort(worker, {outcome.failure, slot});
-        if (++worker.unchecked == worker.steps.end())
-            worker.operation = {kind::commit, *worker.producer};
+        if (outcome.failure) return abort(lane, {outcome.failure, slot});
+        if (++lane.unchecked == lane.steps.end())
+            lane.operation = {kind::commit, *lane.producer};
         else
-            worker.operation = {kind::check, worker.unchecked->step.slot};
+            lane.operation = {kind::check, lane.unchecked->step.slot};
     }
-    void on_commit(lane& worker, kafka_outcome outcome) {
-        if (outcome.failure) return abort(worker, std::move(outcome));
-        while (!worker.steps.empty()) {
-            const Step& step = worker.steps.front().step;
+    void on_commit(lane_state& lane, kafka_outcome outcome) {
+        if (outcome.failure) return abort(lane, std::move(outcome));
+        while (!lane.steps.empty()) {
+            const Step& step = lane.steps.front().step;
             slot_state& state = states_.at(step.slot);
             state.key = step.to;
             // Only this producer is sure to write after its marker. For another, a read awaits it.
-            if (worker.purpose != task::share) state.key.reset();
-            forgive(state);
-            answer_first(worker, step.to);
+            if (lane.purpose != task::share) state.key.reset();
+            clear_failure(state);
+            answer_first(lane, step.to);
         }
-        finish(worker);
+        finish(lane);
     }
-    void on_abort(lane& worker, bool is_open, milliseconds now) {
-        const kafka_outcome failed = std::exchange(worker.failed, {});
+    void on_abort(lane_state& lane, bool is_open, milliseconds now) {
+        const kafka_outcome failed = std::exchange(lane.failed, {});
         std::vector<stream::sink_slot> suspects;
-        for (const sized_step<Step>& each : worker.steps) {
+        for (const sized_step<Step>& each : lane.steps) {
             states_.at(each.step.slot).key.reset();
-            if (!worker.is_outdated && failed.culprit.value_or(each.step.slot) == each.step.slot)
+            if (!lane.is_outdated && failed.culprit.value_or(each.step.slot) == each.step.slot)
                 suspects.push_back(each.step.slot);
         }
-        const bool is_shared = worker.purpose == task::share;
-        const bool may_pass = is_retriable(failed.failure);
+        const bool is_shared = lane.purpose == task::share;
+        const bool may_retry = is_retriable(failed.failure);
         for (const stream::sink_slot slot : suspects) {
             slot_state& state = states_.at(slot);
             state.has_failed = true;
             // Kafka does not say whose row it has refused. That step will fail again, alone.
-            if (is_shared && !may_pass && !failed.culprit) continue;
-            fail(worker, slot, failed.failure);
-            if (!may_pass) continue;
+            if (is_shared && !may_retry && !failed.culprit) continue;
+            fail(lane, slot, failed.failure);
+            if (!may_retry) continue;
             // The producer may have been fenced, so leave the slot to its rival for a while.
             state.backoff_cause = failed.failure;
             state.backoff_end = now + state.delays.next();
         }
-        release(worker);
+        release(lane);
         // The carrier's slot may have no step, whose retry would end the transaction.
-        if (is_shared && is_open && states_.at(*worker.producer).is_fenced)
-            worker.operation = {kind::fence, *worker.producer};
+        if (is_shared && is_open && states_.at(*lane.producer).is_fenced)
+            lane.operation = {kind::fence, *lane.producer};
         else
-            close(worker);
+            close(lane);
     }
 
-    void answer_first(lane& worker, stream::sink_key key) {
-        slot_state& state = states_.at(worker.steps.front().step.slot);
+    void answer_first(lane_state& lane, stream::sink_key key) {
+        slot_state& state = states_.at(lane.steps.front().step.slot);
         state.is_busy = state.has_failed = false;
-        answers_.push_back({std::move(worker.steps.front().step), std::move(key)});
-        worker.steps.pop_front();
+        answers_.push_back({std::move(lane.steps.front().step), std::move(key)});
+        lane.steps.pop_front();
     }
-    void fail(lane& worker, stream::sink_slot slot, const std::exception_ptr& failure) {
+    void fail(lane_state& lane, stream::sink_slot slot, const std::exception_ptr& failure) {
         const auto found = std::ranges::find(
-            worker.steps, slot, [](const sized_step<Step>& each) { return each.step.slot; });
-        assert(found != worker.steps.end());
+            lane.steps, slot, [](const sized_step<Step>& each) { return each.step.slot; });
+        assert(found != lane.steps.end());
         slot_state& state = states_.at(slot);
         state.is_busy = false;
         state.has_failed = true;
         answers_.push_back({std::move(found->step), {}, failure});
-        worker.steps.erase(found);
+        lane.steps.erase(found);
     }
     /// The steps that have no answer wait again.
-    void release(lane& worker) {
-        for (const sized_step<Step>& each : worker.steps)
-            states_.at(each.step.slot).is_busy = false;
-        if (worker.is_outdated) worker.steps.clear();
-        waiting_.splice(waiting_.begin(), worker.steps);
+    void release(lane_state& lane) {
+        for (const sized_step<Step>& each : lane.steps) states_.at(each.step.slot).is_busy = false;
+        if (lane.is_outdated) lane.steps.clear();
+        waiting_.splice(waiting_.begin(), lane.steps);
     }
-    void finish(lane& worker) {
-        release(worker);
-        if (worker.producer && worker.purpose != task::share) close(worker);
+    void finish(lane_state& lane) {
+        release(lane);
+        if (lane.producer && lane.purpose != task::share) close(lane);
     }
-    static void abort(lane& worker, kafka_outcome failed) {
-        worker.failed = std::move(failed);
-        worker.operation = {kind::abort, *worker.producer};
+    static void abort(lane_state& lane, kafka_outcome failed) {
+        lane.failed = std::move(failed);
+        lane.operation = {kind::abort, *lane.producer};
     }
-    static void close(lane& worker) { worker.operation = {kind::close, *worker.producer}; }
+    static void close(lane_state& lane) { lane.operation = {kind::close, *lane.producer}; }
 
     milliseconds backoff_;
     std::size_t max_bytes_;
     std::uint64_t generation_ = 0;
-    std::vector<lane> lanes_;
+    std::vector<lane_state> lanes_;
     std::map<stream::sink_slot, slot_state> states_;
     step_list waiting_; ///< the oldest first
     std::vector<step_answer<Step>> answers_;

@@ -132,6 +132,7 @@ public:
         to.has_timestamps = to.has_timestamps || next.timestamp != time_of_sending;
         bytes_ += size;
         if (produce(to.handle.get(), next) == RD_KAFKA_RESP_ERR_NO_ERROR) return;
+        // Only a row that has failed once pays for the clock.
         for (auto until = clock::now() + timeout_;; rd_kafka_poll(client_.get(), 10)) {
             const auto error = produce(to.handle.get(), next);
             if (error == RD_KAFKA_RESP_ERR_NO_ERROR) return;
