@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Has generated cases.
 // The checkpointer's random schedules, with keyed state and with an outbox.
+#include "simulation/kafka_handovers.hpp"
 #include "simulation/outbox_rows.hpp"
 
 #include <cases.hpp>
@@ -21,7 +22,7 @@ TEST_CASE("under random faults keyed state equals plain maps, and survivors keep
     });
     if (played >= 60)
         check_seen(seen, {"fetched group", "kept group", "trimmed journal", "disk error",
-                          "logged object_damaged"});
+                          "logged object_damaged", "dropped entry", "finished drop", "reused id"});
 }
 
 TEST_CASE("under random faults an outbox delivers each row once, and in order for each group") {
@@ -38,6 +39,31 @@ TEST_CASE("under random faults an outbox delivers each row once, and in order fo
         seen["replayed record"] += w.around.reads - w.around.records();
     });
     if (played >= 40) check_seen(seen, {"late step", "replayed record"});
+}
+
+TEST_CASE("under random faults each row arrives once when key groups share transactions of Kafka") {
+    for_each_seed(0, joinery_test::share_of(4U), [&](world& w, auto seed) {
+        const auto sink = attach_kafka(w, /*is_mixed=*/seed % 2 == 1);
+        for (millis at{0}; at < 35s; at += w.between(2s, 20s)) {
+            w.after(at, [sink] { sink->is_away = true; });
+            w.after(at += w.between(0ms, 3s), [sink] { sink->is_away = false; });
+        }
+        play(w, [&] { choose_journals(w); });
+        expect(sink->size() == w.around.records(), "the job has finished without all its rows");
+    });
+}
+
+TEST_CASE("each row arrives once while former owners write to Kafka in shared transactions") {
+    counters seen;
+    const auto played = for_each_seed(0, joinery_test::share_of(30U), [&](world& w, auto seed) {
+        kafka_handovers(w, /*is_mixed=*/seed % 2 == 1).play();
+        for (const auto& [what, times] : w.seen) seen[what] += times;
+    });
+    if (played >= 30)
+        check_seen(seen, {"shared commit", "lone commit", "commit by a producer for each group",
+                          "lost answer of a commit", "timed out transaction", "fenced transaction",
+                          "former owner woke in a transaction", "key of a rival", "kept carrier",
+                          "regained slot"});
 }
 
 TEST_CASE(
