@@ -17,6 +17,7 @@ sys.path.insert(0, str(ROOT / "examples/demos/checkpoints"))
 
 import consumer_faults
 import consumer_records
+import consumer_resources
 import consumer_topics
 import servers
 from consumer_rig import Scene
@@ -30,6 +31,8 @@ Task = Callable[[Callable[[], None], Path], None]
 
 def play_together(broker: Broker, tasks: list[Task]) -> int:
     """Returns how many are right. The broker restarts once each has asked for it or ended."""
+    if not tasks:
+        return 0
     barrier = threading.Barrier(len(tasks), action=broker.restart)
 
     def play(task: Task) -> bool:
@@ -78,6 +81,10 @@ def main() -> int:
                         help="three replicas; one broker restarts, and no input may stop")
     parser.add_argument("--pushed", action="store_true",
                         help="the runs poll a client of their own, through kafka_pushed_source")
+    parser.add_argument("--other-worker", type=os.path.abspath,
+                        help="every second worker of a run; see consumer_worker.cpp for one of 0.6")
+    parser.add_argument("--resources", choices=["shared", "per-group"], action="append", default=[],
+                        help="first count a worker's threads and files, with such transactions")
     given = parser.parse_args()
     if not shutil.which("java") or not (ROOT / "build/kafka").exists():
         print("SKIPPED: it needs Java, and Kafka in build/kafka: scripts/setup --kafka")
@@ -89,7 +96,12 @@ def main() -> int:
             return SKIPPED
         with closing(Broker(given.kafka_tool, given.three_brokers)) as broker:
             worker = [given.worker, "--client", "pushed" if given.pushed else "source"]
-            runs: list[Task] = [partial(consumer_faults.run, worker, broker, *postgres, seed)
+            for kind in given.resources:
+                count = partial(consumer_resources.count, given.worker, broker, kind == "shared")
+                if play_in_folder(count, keep=False) != 0:
+                    return 1
+            programs = [worker, [given.other_worker]] if given.other_worker else [worker]
+            runs: list[Task] = [partial(consumer_faults.run, programs, broker, *postgres, seed)
                                 for seed in range(given.seed, given.seed + given.runs)]
             scenes = scene_tasks(given.worker, broker) if given.topics else []
             right = play_together(broker, runs[:given.parallel] + scenes)

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """One seeded run of the sessions example on a real broker, through all kinds of faults."""
+import itertools
 import random
 import signal
 import threading
@@ -14,11 +15,43 @@ from processes import Failure
 from sessions.connectors import Broker, Sink, Topics
 from sessions.job import Job, Narrator, Worker
 from sessions.sequential import Answer, Session, compare, find_sessions
-from sessions.traffic import PARTITIONS, USERS, Line, line, traffic
+from sessions.traffic import USERS, Line, line, traffic
 
 CLICKS = 16_000  # at the rates below, several times what the faults take
 PAUSE_MS = 40
 LINES_AT_ONCE = 40
+PARTITIONS = 12  # so that each worker has several in a transaction
+
+
+def spread(lines: list[Line]) -> list[Line]:
+    """Over PARTITIONS, by user. A damaged click has none, and stays."""
+    return [each._replace(partition=int(each.text.split(",")[1].removeprefix("user")) % PARTITIONS)
+            if "," in each.text else each for each in lines]
+
+
+class WideTopics(Topics):
+    def __init__(self, broker: Broker, folder: Path, prefix: str) -> None:
+        super().__init__(broker, folder, prefix)
+        for topic in ("clicks", "profiles"):
+            broker.run("grow", prefix + topic, PARTITIONS)
+
+    def has_lag(self, lines: list[Line]) -> bool:
+        clicks = [each.partition for each in lines if each.topic == "clicks"]
+        offsets = self.broker.run("offsets", self.prefix + "clicks", self.prefix + "sessions")
+        return offsets != [str(clicks.count(each)) for each in range(PARTITIONS)]
+
+
+class MixedJob(Job):
+    """Its workers take the programs in turns."""
+
+    def __init__(self, programs: list[list[str]], options: list[str], folder: Path) -> None:
+        super().__init__([], folder, [])
+        self.commands = itertools.cycle([[*each, *options] for each in programs])
+
+    def start(self, count: int, *options: str) -> None:
+        for _ in range(count):
+            self.command = next(self.commands)
+            super().start(1, *options)
 
 
 class Postgres:
@@ -67,6 +100,7 @@ class Faults:
     def __init__(self, job: Job, sink: Sink, sessions: int, seed: int, options: list[str]) -> None:
         self.job, self.sink, self.sessions, self.options = job, sink, sessions, options
         self.chance = random.Random(seed)
+        self.hits = 0  # of an open transaction
         self.say = Narrator(f"seed {seed}: ")
 
     def play(self, restart_broker: Callable[[], None]) -> None:
@@ -87,15 +121,18 @@ class Faults:
         self.say("", self.job.expect_progress(self.sink, self.sessions, is_new))
         time.sleep(self.chance.uniform(0, 0.3))
 
-    def victim(self) -> Worker:
-        """The next worker that writes a row, so that its transaction is open."""
-        before = {worker: worker.output.stat().st_size for worker in self.job.running}
-        for _ in range(20_000):
-            for worker, size in before.items():
-                if worker.output.stat().st_size > size:
-                    return worker
-            time.sleep(0.002)
-        raise Failure("no worker writes")
+    @contextmanager
+    def victim(self) -> Iterator[Worker]:
+        """The next worker that writes a row. It waits inside that row's transaction."""
+        def marks() -> list[Path]:
+            return list(self.job.folder.glob("held-*"))
+
+        (self.job.folder / "hold").touch()
+        self.job.wait_for("a worker inside a transaction", marks)
+        [mark] = marks()
+        self.hits += 1
+        yield next(each for each in self.job.running if mark.name == f"held-{each.process.pid}")
+        mark.unlink()
 
     def keep_two(self) -> None:
         if len(self.job.running) < 2:
@@ -103,22 +140,22 @@ class Faults:
 
     def kill(self) -> None:
         self.keep_two()
-        victim = self.victim()
-        self.job.send([victim], signal.SIGKILL)
+        with self.victim() as victim:
+            self.job.send([victim], signal.SIGKILL)
         self.say("KILL", victim.name)
         self.recover()
 
     def kill_all(self) -> None:
-        self.victim()
-        self.job.send(self.job.running, signal.SIGKILL)
+        with self.victim():
+            self.job.send(self.job.running, signal.SIGKILL)
         self.say("KILL ALL", "and three new workers start")
         self.job.start(3, *self.options)
         self.recover()
 
     def freeze(self) -> None:
         self.keep_two()
-        victim = self.victim()
-        self.job.freeze(victim)
+        with self.victim() as victim:
+            self.job.freeze(victim)
         self.say("FREEZE", victim.name)
         self.recover()
         self.say("THAW", victim.name)
@@ -138,34 +175,35 @@ class Faults:
         self.recover()
 
 
-def run(program: list[str], broker: Broker, postgres: str, seed: int,
+def run(programs: list[list[str]], broker: Broker, postgres: str, seed: int,
         restart_broker: Callable[[], None], folder: Path) -> None:
     """With an even seed the topics are complete, and the workers slow. With an odd one the clicks
     are written meanwhile; then nobody moves, as the join would depend on which topic is faster."""
     is_live = seed % 2 == 1
-    lines = traffic(seed, CLICKS, users_move=not is_live)
+    lines = spread(traffic(seed, CLICKS, users_move=not is_live))
     expected = find_sessions(lines)
     sessions = len(expected.sessions)
     with ExitStack() as held:
-        topics = held.enter_context(closing(Topics(broker, folder, f"run{seed}.")))
-        command = [*program, "--kafka", broker.address, "--prefix", topics.prefix,
+        topics = held.enter_context(closing(WideTopics(broker, folder, f"run{seed}.")))
+        options = ["--kafka", broker.address, "--prefix", topics.prefix,
                    "--complete", str(int(not is_live))]
         database = Postgres(postgres, f"run{seed}") if postgres else None
-        command += ["--postgres", database.where] if database else []
+        options += ["--postgres", database.where] if database else []
         sink: Sink = database or topics
-        job = held.enter_context(closing(Job(command, folder, [])))
+        job = held.enter_context(closing(MixedJob(programs, options, folder)))
+        faults = Faults(job, sink, sessions, seed, [] if is_live else ["--pause-ms", str(PAUSE_MS)])
 
         if is_live:
             topics.write([each for each in lines if each.topic == "profiles"])
             with live_feed(topics, [each for each in lines if each.topic == "clicks"]):
-                Faults(job, sink, sessions, seed, []).play(restart_broker)
-            next_year = [line(topic, USERS + partition, 366 * 86_400, "end")
-                         for topic in ("clicks", "profiles") for partition in range(PARTITIONS)]
+                faults.play(restart_broker)
+            next_year = spread([line(topic, USERS + each, 366 * 86_400, "end")
+                                for topic in ("clicks", "profiles") for each in range(PARTITIONS)])
             topics.write(next_year)
             lines += next_year
         else:
             topics.write(lines)
-            Faults(job, sink, sessions, seed, ["--pause-ms", str(PAUSE_MS)]).play(restart_broker)
+            faults.play(restart_broker)
             job.send(job.running, signal.SIGKILL)
             job.start(1)
         # Each epoch is a transaction, so after the outage a slow broker needs long for the rest.
@@ -182,5 +220,7 @@ def run(program: list[str], broker: Broker, postgres: str, seed: int,
             raise Failure(f"seed {seed}: it is not true that " + ", or that ".join(wrong))
 
     written = sum(each.output.read_text().count("\n") for each in job.started)
+    if written - sessions < faults.hits:
+        raise Failure(f"seed {seed}: a fault has not hit a transaction")
     print(f"seed {seed}: {sessions:,} sessions are exact; "
           f"{written - sessions} more were written in transactions that failed", flush=True)

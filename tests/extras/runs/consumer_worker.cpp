@@ -9,12 +9,19 @@
 //                  or "unwatched" for one without
 //
 // To be compiled only once, the example is this program too, when it is called by that name.
+//
+// For consumer.py --other-worker, compile it against the headers of 0.6, with OLD_EXAMPLE as the
+// quoted path of that release's example. It then has only --prefix.
 #define WITH_KAFKA
 #define main main_of_the_example
+#ifdef OLD_EXAMPLE
+#include OLD_EXAMPLE
+#else
 #include "../../../examples/25_sessions.cpp"
+#include <extras/kafka/kafka_pushed_source.hpp>
+#endif
 #undef main
 
-#include <extras/kafka/kafka_pushed_source.hpp>
 #include <extras/postgres/postgres_sink.hpp>
 
 #include <algorithm>
@@ -29,7 +36,9 @@
 #include <stdexcept>
 #include <string>
 #include <string_view>
+#include <system_error>
 #include <thread>
+#include <unistd.h>
 #include <utility>
 
 namespace {
@@ -43,6 +52,18 @@ void print_line(const std::string& text) {
     std::fflush(stdout);
 }
 
+/// Lets a fault hit an open transaction. One worker renames the file "hold" to "held-PID", and
+/// waits until that is removed.
+void hold_if_asked() {
+    if (!std::filesystem::exists("hold")) return;
+    std::this_thread::sleep_for(100ms); // the row reaches the server
+    const std::string held = "held-" + std::to_string(::getpid());
+    std::error_code is_taken;
+    std::filesystem::rename("hold", held, is_taken);
+    while (!is_taken && std::filesystem::exists(held)) std::this_thread::sleep_for(5ms);
+}
+
+#ifndef OLD_EXAMPLE
 /// One librdkafka consumer for all topics. It gives values that begin with --skip to skip(), and
 /// does not show the source those that begin with --drop.
 class user_client {
@@ -131,29 +152,33 @@ void run_pushed(sessionizer& job, user_client& client, const std::string& prefix
     job.loop.start([] { return extras::sqlite("checkpoints.db"); }, impatient_job());
     client.run(job.loop);
 }
+#endif
 
 void find_sessions(extras::host& host, const std::string& broker, const std::string& prefix,
                    auto open_sink, const std::string& table) {
-    using clock = std::chrono::steady_clock;
     const extras::kafka_source_options reading{.complete = host.number("complete", 0) != 0,
                                                .patience = 2min, // for a busy machine
                                                .settings = {{"log_level", "0"}}};
     extras::kafka_consumer_group group(broker, prefix + "clicks", prefix + "sessions");
 
-    auto write = [table, last_pause = clock::time_point()](auto& out, const session& row) mutable {
+    const auto write = [table](auto& out, const session& row) {
         out.insert(table, row.user, row.country, row.first, row.last, row.clicks);
         print_line(row.user);
-        if (clock::now() < last_pause + 250ms) return;
-        std::this_thread::sleep_for(30ms); // so that a fault can be aimed at the transaction
-        last_pause = clock::now();
+        hold_if_asked();
     };
+    extras::threaded_outbox_options delivery{.connections = 2};
+#ifndef OLD_EXAMPLE
+    delivery.shares_transactions = true;
+#endif
     stream::keyed_state state;
-    extras::threaded_outbox<session> output(host, state, open_sink, write, {.connections = 2});
+    extras::threaded_outbox<session> output(host, state, open_sink, write, delivery);
+#ifndef OLD_EXAMPLE
     if (has_user_client(host)) {
         user_client client(host, reading);
         sessionizer job{host, state, output};
         return run_pushed(job, client, prefix, group);
     }
+#endif
     extras::csv profiles(extras::kafka_source(broker, prefix + "profiles", reading),
                          {.columns = {"at", "user", "country"}});
     extras::csv clicks(extras::kafka_source(broker, prefix + "clicks", reading),
@@ -161,6 +186,7 @@ void find_sessions(extras::host& host, const std::string& broker, const std::str
     sessionizer{host, state, output}.run(profiles, clicks, impatient_job(), &group);
 }
 
+#ifndef OLD_EXAMPLE
 /// Copies each value with its event time, and marks those that are late. "bad" is a dead letter,
 /// and "timer" adds the row "fired" a second later. A topic's consumer group has the topic's name.
 ///
@@ -264,13 +290,15 @@ private:
         state_,
         [this] { return extras::kafka_sink(broker_, to_); },
         [this](auto& out, const session& row) { write(out, to_, row); },
-        {.connections = 1}};
+        {.connections = host_.number("connections", 1),
+         .shares_transactions = is_set("shares-transactions")}};
     extras::consumer<session> loop_{host_,
                                     state_,
                                     output_,
                                     {.idle = std::chrono::milliseconds(host_.number("idle-ms", 0)),
                                      .accept_loss = is_set("accept-loss")}};
 };
+#endif
 
 } // namespace
 
@@ -278,9 +306,13 @@ int main(int argc, char** argv) try {
     if (std::string_view(argv[0]).ends_with("25_sessions")) return main_of_the_example(argc, argv);
     extras::host host(argc, argv, {.is_ephemeral = true});
     const std::string broker = host.argument("kafka"), prefix = host.argument("prefix", "");
+#ifndef OLD_EXAMPLE
     if (!host.argument("copy", "").empty()) {
         copier(host).run();
-    } else if (const std::string where = host.argument("postgres", ""); !where.empty()) {
+        return 0;
+    }
+#endif
+    if (const std::string where = host.argument("postgres", ""); !where.empty()) {
         const auto open = [&] { return extras::postgres_sink(where, {.timeout = 3s}); };
         find_sessions(host, broker, prefix, open, "sessions");
     } else {
