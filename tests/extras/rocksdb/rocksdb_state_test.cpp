@@ -1,12 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "../../stream/checkpointer/simulation/keyed_tables.hpp"
 #include "../../stream/support/journal_keeper.hpp"
+#include "../../stream/support/store_model.hpp"
 #include "../runtime/checkpointed_job.hpp"
 
 #include <extras/encoded_store.hpp>
 #include <extras/rocksdb/rocksdb_state.hpp>
 #include <extras/sodium/sodium_keys.hpp>
 #include <extras/zstd/zstd_compressor.hpp>
+
+#include <rocksdb/perf_context.h>
+#include <rocksdb/perf_level.h>
 
 #include <csignal>
 #include <fstream>
@@ -53,6 +57,86 @@ TEST_CASE("large journals are loaded in several runs, also over a group that was
         std::set<std::uint16_t> found;
         read.scan(0, {}, {}, [&](std::uint16_t key, auto) { found.insert(key); });
         CHECK((found == plain));
+    }
+}
+
+TEST_CASE("the store on RocksDB equals a plain map, wherever it has met tombstones") {
+    const scratch folder;
+    // With the least memory it flushes, and forgets the runs of tombstones again and again.
+    for (const std::size_t memory_bytes : {small.memory_bytes, std::size_t{16} << 10U}) {
+        const std::uint64_t seed = memory_bytes;
+        CAPTURE(seed);
+        extras::detail::rocksdb_store store(folder.path(), memory_bytes);
+        keyed_support::store_model(store, seed).run(40);
+    }
+}
+
+/// Counts the tombstones that RocksDB steps over in a long run with few live entries.
+struct long_run : journal_keeper {
+    using list_key = std::pair<std::uint64_t, std::uint64_t>;
+    static constexpr std::uint64_t epoch_records = 20, epochs = 70, counted_epochs = 10;
+
+    long_run() { restore(state); }
+
+    /// For the last epochs, with their commits and sweeps.
+    std::uint64_t tombstones_per_record(auto process) {
+        rocksdb::SetPerfLevel(rocksdb::PerfLevel::kEnableCount);
+        for (std::uint64_t number = 0; number < epochs * epoch_records; ++number) {
+            if (number == (epochs - counted_epochs) * epoch_records)
+                rocksdb::get_perf_context()->Reset();
+            process(number);
+            if ((number + 1) % epoch_records == 0) run_epoch(state);
+        }
+        return rocksdb::get_perf_context()->internal_delete_skipped_count /
+               (counted_epochs * epoch_records);
+    }
+    /// Returns whether the list had an item.
+    bool pop(std::uint64_t list) const {
+        bool is_found = false;
+        lists.scan(0, {list, 0U}, {list + 1, 0U}, [&](const list_key& key, auto) {
+            is_found = lists.erase(0, key);
+            return false;
+        });
+        return is_found;
+    }
+
+    scratch folder;
+    stream::keyed_state state{extras::rocksdb_state(folder.path())};
+    stream::ordered_table<list_key> lists = state.ordered_table<list_key>(1);
+};
+
+TEST_CASE_FIXTURE(long_run, "scans and sweeps do not step over old tombstones again and again") {
+    constexpr std::uint64_t limit = 30, live = 40;
+    SUBCASE("in a join's buffer") {
+        const auto list_of = [](std::uint64_t number) { return number * 0x9e3779b97f4a7c15 >> 1U; };
+        CHECK(tombstones_per_record([&](std::uint64_t number) {
+                  REQUIRE_FALSE(pop(list_of(number)));
+                  lists.put(0, {list_of(number), 0});
+                  if (number >= live) REQUIRE(pop(list_of(number - live)));
+              }) < limit);
+    }
+    SUBCASE("in queues that are served in turns") {
+        CHECK(tombstones_per_record([&](std::uint64_t number) {
+                  lists.put(0, {number % 10, number});
+                  if (number >= live) REQUIRE(pop(number % 10));
+              }) < limit);
+    }
+    SUBCASE("in lists that end in tombstones") {
+        CHECK(tombstones_per_record([&](std::uint64_t number) {
+                  lists.put(0, {number % 10, epochs * epoch_records - number});
+                  if (number >= live)
+                      lists.erase(0, {number % 10, epochs * epoch_records - number + live});
+                  lists.scan(0, {number % 10, 0U}, {number % 10 + 1, 0U}, [](auto&&...) {});
+              }) < limit);
+    }
+    SUBCASE("among timers, of which some are late") {
+        const auto timers = state.timers<std::uint64_t>(2);
+        CHECK(tombstones_per_record([&](std::uint64_t number) {
+                  const stream::timestamp now(1ms * static_cast<int>(number));
+                  timers.fire(0, now, [](auto&&...) {});
+                  timers.set(0, now + 40ms, number);
+                  if ((number + 1) % epoch_records == 0) timers.set(0, {}, number);
+              }) < limit);
     }
 }
 

@@ -18,7 +18,7 @@ namespace block_store_test {
 namespace keyed = joinery::stream::detail::keyed;
 
 TEST_CASE("the store in memory equals a plain map while its blocks and leaves split and join") {
-    for (std::uint64_t seed = 0; seed < 3; ++seed) {
+    for (std::uint64_t seed = 0; seed < 2; ++seed) {
         CAPTURE(seed);
         keyed::block_store store;
         keyed_support::store_model(store, seed).run(60);

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "../../../stream/keyed_state.hpp"
+#include "rocksdb_scanner.hpp"
 #include "scratch_folder.hpp"
 
 #include <rocksdb/cache.h>
@@ -35,7 +36,7 @@ class rocksdb_store final : public stream::detail::keyed::local_store {
 
 public:
     rocksdb_store(const std::filesystem::path& folder, std::size_t memory_bytes)
-        : folder_(folder), options_(options_for(memory_bytes)) {
+        : folder_(folder), options_(options_for(memory_bytes)), scanner_(memory_bytes / 16) {
         unlogged_.disableWAL = true;
         check(open(options_, folder_.path() / "rocksdb", db_));
     }
@@ -87,16 +88,11 @@ public:
     void scan(std::uint32_t group, std::string_view from, std::string_view to,
               stream::detail::keyed::visitor visit) override {
         const std::string end = key_of(group, to);
-        const rocksdb::Slice end_slice = end;
-        rocksdb::ReadOptions how;
-        how.fill_cache = false; // a sweep would evict all
-        how.iterate_upper_bound = &end_slice;
-        const std::unique_ptr<rocksdb::Iterator> at(db_->NewIterator(how));
-        for (at->Seek(key_of(group, from)); at->Valid(); at->Next()) {
-            const std::string_view value = at->value().empty() ? "" : at->value().ToStringView();
-            if (!visit({at->key().ToStringView().substr(2), value})) break;
-        }
-        check(at->status());
+        const bool fills_cache =
+            to != stream::detail::keyed::end_of_keys; // a sweep would evict all
+        check(scanner_.scan(*db_, key_of(group, from), end, fills_cache, [&](const record& entry) {
+            return visit({entry.key.substr(2), entry.value});
+        }));
     }
     void apply(std::uint32_t group, std::span<const record> records) override {
         if (records.empty()) return;
@@ -168,12 +164,14 @@ private:
         written_.insert(group);
         for (const record& each : records) {
             const std::string& key = key_of(group, each.key);
+            scanner_.on_write(key, each.is_tombstone());
             check(each.is_tombstone() ? to.Delete(key) : to.Put(key, each.value));
         }
     }
 
     scratch_folder folder_;
     rocksdb::Options options_;
+    rocksdb_scanner scanner_;
     rocksdb::ReadOptions reading_;
     rocksdb::WriteOptions unlogged_;
     std::unique_ptr<rocksdb::DB> db_;
