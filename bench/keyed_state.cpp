@@ -4,6 +4,8 @@
 #include "keyed_state/counted.hpp"
 #include "keyed_state/flink.hpp"
 #include "keyed_state/large.hpp"
+#include "keyed_state/long_runs.hpp"
+#include "keyed_state/pending.hpp"
 #include "keyed_state/timed.hpp"
 
 #include <rocksdb/version.h>
@@ -17,10 +19,12 @@ int main(int argc, char** argv) try {
     rows table("keyed-state", options::of(argc, argv));
     std::printf("  RocksDB %s\n", rocksdb::GetRocksVersionAsString().c_str());
     table.section({peak_row}, peak_rows);
+    pending_rows(table);
     table.section({incremental_row, changelog_row, duration_row}, flink_rows);
     table.section({resident_row, kill_row, join_row, whole_resident_row}, large_rows);
     keep_memory();
     timed_rows(table);
+    long_run_rows(table);
     table.section({few_groups_row, few_keys_row}, whole_group_rows);
     counted_rows(table, 10);
     counted_rows(table, 1);
