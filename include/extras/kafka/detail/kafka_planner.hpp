@@ -126,9 +126,9 @@ public:
         switch (last.what) {
             case kind::read: return on_read(lane, last.slot, std::move(outcome));
             case kind::fence: return on_fence(lane, last.slot, outcome);
-            case kind::write: return on_write(lane, std::move(outcome));
+            case kind::write: return on_write(lane, outcome);
             case kind::check: return on_check(lane, last.slot, std::move(outcome));
-            case kind::commit: return on_commit(lane, std::move(outcome));
+            case kind::commit: return on_commit(lane, outcome);
             case kind::abort: return on_abort(lane, outcome.is_open, now);
             case kind::close: return lane.producer.reset();
         }
@@ -265,8 +265,8 @@ private:
         release(lane);
         close(lane);
     }
-    void on_write(lane_state& lane, kafka_outcome outcome) {
-        if (outcome.failure) return abort(lane, std::move(outcome));
+    void on_write(lane_state& lane, const kafka_outcome& outcome) {
+        if (outcome.failure) return abort(lane, outcome);
         lane.unchecked = lane.steps.begin();
         lane.operation = {kind::check, lane.unchecked->step.slot};
     }
@@ -279,8 +279,8 @@ private:
         else
             lane.operation = {kind::check, lane.unchecked->step.slot};
     }
-    void on_commit(lane_state& lane, kafka_outcome outcome) {
-        if (outcome.failure) return abort(lane, std::move(outcome));
+    void on_commit(lane_state& lane, const kafka_outcome& outcome) {
+        if (outcome.failure) return abort(lane, outcome);
         while (!lane.steps.empty()) {
             const Step& step = lane.steps.front().step;
             slot_state& state = states_.at(step.slot);
@@ -347,8 +347,8 @@ private:
         release(lane);
         if (lane.producer && lane.purpose != task::share) close(lane);
     }
-    static void abort(lane_state& lane, kafka_outcome failed) {
-        lane.failed = std::move(failed);
+    static void abort(lane_state& lane, const kafka_outcome& failed) {
+        lane.failed = failed;
         lane.operation = {kind::abort, *lane.producer};
     }
     static void close(lane_state& lane) { lane.operation = {kind::close, *lane.producer}; }
