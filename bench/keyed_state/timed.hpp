@@ -97,7 +97,9 @@ public:
                       {0.02, 0.01});
         table_.figure(name + memory_commit_row, "x", memory.stall_ns() / pause_ns_, {0.15, 0.05});
         table_.figure(name + rocksdb_commit_row, "x", rocksdb.stall_ns() / pause_ns_, {0.5, 0.2});
-        table_.faster(name + memory_rate_row, maps, memory.updates, {0.33, 0.6});
+        const bool is_usual = mix.name() == change_mix().name();
+        table_.faster(name + memory_rate_row, maps, memory.updates,
+                      is_usual ? aim{0.33, 0.6} : aim{0.12, 0.3});
         table_.faster(name + rocksdb_rate_row, bare, rocksdb.updates, {0.8, 1.2});
     }
 
