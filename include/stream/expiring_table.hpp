@@ -37,7 +37,8 @@ public:
     }
     std::optional<Value> find(std::uint32_t group, key_view key) const {
         std::optional<entry> found = layer_->find(group, layer_->encode(key));
-        return found ? std::optional(std::move(found->value)) : std::nullopt;
+        if (!found) return std::nullopt;
+        return std::move(found->value);
     }
     /// As keyed_table::update. The entry's deadline becomes this one, unless it has a later one.
     Value& update(std::uint32_t group, key_view key, timestamp deadline) const {

@@ -12,6 +12,7 @@
 #include <map>
 #include <memory>
 #include <set>
+#include <stdexcept>
 #include <string>
 #include <tuple>
 #include <utility>
@@ -339,6 +340,39 @@ TEST_CASE_FIXTURE(with_carts, "a key that leaves no room for its timer makes no 
     carts.update(0, longest, day(1));
     carts.expire(0, day(1));
     CHECK_FALSE(carts.contains(0, longest));
+}
+
+TEST_CASE_FIXTURE(counted, "the key of an erasure may lie in the value that it erases") {
+    const auto names = state.expiring_table<std::string, std::string>(1);
+    const std::string key(100, 'k');
+    // These keep the check for stale timers from hiding one that was missed.
+    for (int other = 0; other < 100; ++other) names.update(0, std::to_string(other), timestamp(1s));
+    const std::string& name = names.update(0, key, timestamp(2s)) = key;
+    CHECK(names.erase(0, name));
+    names.expire(0, timestamp(1s));
+    CHECK_FALSE(names.next_due(0, stream::end_of_time));
+}
+
+/// Only a text that is not null has an encoding.
+struct shared_text {
+    std::shared_ptr<std::string> text;
+
+    void write(wire::writer& writer) const {
+        if (!text) throw std::logic_error("no text");
+        wire::put(writer, *text);
+    }
+    void read(wire::reader& reader) {
+        wire::get(reader, *(text = std::make_shared<std::string>()));
+    }
+    bool operator==(const shared_text&) const = default;
+};
+struct note {
+    BOOST_HANA_DEFINE_STRUCT(note, (int, count), (shared_text, text));
+};
+
+TEST_CASE_FIXTURE(counted, "a field that is zero is not encoded to measure it") {
+    const auto notes = state.table<int, note>(1);
+    for (int left = 20; left > 0; --left) CHECK_NOTHROW(++notes.update(0, 1).count);
 }
 
 } // namespace keyed_costs_test

@@ -198,6 +198,39 @@ TEST_CASE("a type without a name may become one that reads the same bytes right"
     CHECK(read_as<box<std::list<std::int64_t>>>(box<deque<int>>{{-7}}).content.front() == -7);
 }
 
+/// Its bytes are milliseconds, whatever it keeps in memory.
+template <class Duration>
+struct interval {
+    using value_type = Duration;
+    Duration length = {};
+
+    void save(auto& archive) const { archive(milliseconds(length)); }
+    void load(auto& archive) {
+        milliseconds stored{};
+        archive(stored);
+        length = std::chrono::duration_cast<Duration>(stored);
+    }
+    bool operator==(const interval&) const = default;
+};
+
+TEST_CASE("the member types of a class with its own cereal functions may change") {
+    CHECK(field_conflict<interval<milliseconds>>(interval<seconds>{90s}) == "");
+}
+
+template <int Id>
+struct entity {
+    template <int Other>
+    using links = std::vector<entity<Other>>;
+    BOOST_HANA_DEFINE_STRUCT(entity, (links<0>, a), (links<1>, b), (links<2>, c), (links<3>, d),
+                             (links<4>, e), (links<5>, f), (seconds, age));
+};
+
+TEST_CASE("the layout of structs that all contain each other stays small") {
+    const keyed::value_layout layout = keyed::layout_of<entity<0>>();
+    CHECK(layout.parts.size() < 1100);
+    CHECK(layout.parts.at("age").unit == "1 s");
+}
+
 TEST_CASE_FIXTURE(versions, "a unit may change while no entry has a value in that field") {
     write(timed_item<seconds>{1, 0s});
     SUBCASE("the field is zero") {}
@@ -301,6 +334,20 @@ TEST_CASE_FIXTURE(versions, "a key keeps its type") {
     stream::keyed_state other;
     restore(other);
     CHECK_THROWS_WITH((other.table<stream::timestamp, int>(2)), Contains("keys of another type"));
+}
+
+TEST_CASE("a table of optional values tells an absent key from an empty value") {
+    journal_keeper job;
+    stream::keyed_state state;
+    job.restore(state);
+    const auto plain = state.table<int, std::optional<int>>(1);
+    const auto expiring = state.expiring_table<int, std::optional<int>>(2);
+    plain.put(0, 1);
+    expiring.update(0, 1, {});
+    job.run_epoch(state);
+    CHECK((plain.find(0, 1).has_value() && expiring.find(0, 1).has_value()));
+    CHECK_FALSE(plain.find(0, 2).has_value());
+    CHECK_FALSE(expiring.find(0, 2).has_value());
 }
 
 TEST_CASE("the options keep their structured binding") {

@@ -50,9 +50,11 @@ public:
     bool erase(key_view<Key> key) {
         const std::string& encoded = entries_.encode(key);
         const std::optional<timestamp> deadline = deadline_of(encoded);
+        // The timer goes first, since `key` may refer to a part of the entry.
+        const bool leaves_timer = deadline && has_room_for_time(encoded) &&
+                                  !timers_.erase(group_, timer_key(*deadline, key));
         if (!entries_.erase(group_, encoded)) return false;
-        if (has_room_for_time(encoded) && !timers_.erase(group_, timer_key(deadline.value(), key)))
-            check_timers();
+        if (leaves_timer) check_timers();
         return true;
     }
 

@@ -11,9 +11,12 @@
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
+#include <set>
 #include <string>
 #include <tuple>
 #include <type_traits>
+#include <typeindex>
+#include <typeinfo>
 #include <utility>
 
 namespace joinery::stream::detail::keyed {
@@ -29,6 +32,15 @@ concept chrono_type = duration_type<T> || time_point_type<T>;
 template <class T>
 concept container_adaptor =
     requires { typename T::container_type; } && !requires { typename T::iterator; };
+template <class T>
+concept list_type = requires {
+    typename T::value_type;
+    typename T::allocator_type;
+};
+template <class T>
+concept complex_number = requires(const T& number) {
+    { number.imag() } -> std::same_as<typename T::value_type>;
+};
 
 /// A place within a value.
 struct value_position {
@@ -56,18 +68,30 @@ struct value_position {
     value_position opaque() const { return {path, part, is_in_kind, true}; }
 };
 
-/// Walks a type. `Outer` are the types around the present one, and end the walk in a recursive one.
+/// Walks a type. The walk ends at a type that is within itself.
 class layout_builder {
 public:
     value_layout layout;
 
-    template <class T, class... Outer>
+    template <class T>
     void add(const value_position& at) {
+        if constexpr (std::is_object_v<T>) {
+            const std::type_index type = typeid(std::type_identity<T>);
+            if (!outer_types_.insert(type).second) return;
+            add_by_category<T>(at);
+            outer_types_.erase(type);
+        }
+    }
+
+private:
+    /// Structs that contain each other have very many paths, so a layout this large enters no more.
+    static constexpr std::size_t max_parts = 1024;
+
+    template <class T>
+    void add_by_category(const value_position& at) {
         namespace traits = wire::detail;
-        if constexpr (!std::is_object_v<T> || (std::same_as<T, Outer> || ...)) {
-            return;
-        } else if constexpr (traits::field_coded<T>) {
-            add_struct<T, Outer...>(at);
+        if constexpr (traits::field_coded<T>) {
+            add_struct<T>(at);
         } else if constexpr (std::is_enum_v<T>) {
             add<std::underlying_type_t<T>>(at);
         } else if constexpr (std::is_arithmetic_v<T> || traits::integer<T>) {
@@ -75,19 +99,17 @@ public:
         } else if constexpr (chrono_type<T>) {
             add_time<T>(at.outside_kind());
         } else if constexpr (traits::is_variant<T>) {
-            add_parts<T, Outer...>(at.outside_kind(), typename traits::parts<T>::type());
+            add_parts<T>(at.outside_kind(), typename traits::parts<T>::type());
         } else if constexpr (traits::is_tuple<T>) {
-            add_parts<T, Outer...>(at, typename traits::parts<T>::type());
+            add_parts<T>(at, typename traits::parts<T>::type());
         } else if constexpr (traits::is_optional<T>) {
-            add<std::remove_cv_t<typename T::value_type>, T, Outer...>(at.child(""));
+            add<std::remove_cv_t<typename T::value_type>>(at.child(""));
         } else if constexpr (traits::is_standard<T>) {
-            add_elements<T, Outer...>(at);
+            add_elements<T>(at);
         } else {
-            add_other<T, Outer...>(at);
+            add_other<T>(at);
         }
     }
-
-private:
     value_part& part_at(const value_position& at) {
         return layout.parts.emplace(at.path, at.part).first->second;
     }
@@ -97,15 +119,16 @@ private:
         part_at(at).sign = sign;
     }
 
-    template <class T, class... Outer>
+    template <class T>
     void add_struct(const value_position& at) {
+        if (layout.parts.size() >= max_parts) return;
         set_encoding(at.outside_kind(), "struct");
         wire::for_each_field<T>([&]<class Field>(Field) {
             using type = typename Field::template type<T>;
             if constexpr (!std::same_as<type, wire::unknown_members>) {
                 const value_position field = at.field(Field::name(), Field::wire_id);
                 part_at(field);
-                add<type, T, Outer...>(field);
+                add<type>(field);
             }
         });
     }
@@ -136,7 +159,7 @@ private:
         }
     }
     /// The members of a tuple, the alternatives of a variant, or the parameters of a schema.
-    template <class T, class... Outer, class... Part>
+    template <class T, class... Part>
     void add_parts(const value_position& at, wire::detail::types<Part...>) {
         [[maybe_unused]] std::uint32_t index = 0;
         [[maybe_unused]] const auto next = [&](std::uint32_t kind) {
@@ -145,44 +168,46 @@ private:
             if (wire::detail::is_variant<T>) part_at(child);
             return child;
         };
-        (add<std::remove_cv_t<Part>, T, Outer...>(next(wire::detail::kind_of<Part>())), ...);
+        (add<std::remove_cv_t<Part>>(next(wire::detail::kind_of<Part>())), ...);
     }
     /// Of a string, vector, array, set or map.
-    template <class T, class... Outer>
+    template <class T>
     void add_elements(const value_position& at) {
         namespace traits = wire::detail;
         using element = std::remove_cv_t<typename T::value_type>;
         if (!traits::is_array<T>) set_encoding(at, "list");
         if constexpr (traits::is_map<T>)
-            add<std::pair<typename T::key_type, typename T::mapped_type>, T, Outer...>(
-                at.child("[]"));
+            add<std::pair<typename T::key_type, typename T::mapped_type>>(at.child("[]"));
         else if constexpr (traits::column_type<element>)
             add_number<element>(at.child("[]"), !traits::is_set<T>);
         else
-            add<element, T, Outer...>(at.child("[]"));
+            add<element>(at.child("[]"));
     }
     /// Cereal's containers are known by their members, so that no program pays for their headers.
-    template <class T, class... Outer>
+    template <class T>
     void add_other(const value_position& at) {
         const value_position unnamed = at.outside_kind();
         if constexpr (requires { typename T::schema_parameters; }) {
             using parameters = typename T::schema_parameters;
             if constexpr (wire::detail::is_tuple<parameters>)
-                add_parts<T, Outer...>(at.opaque(),
-                                       typename wire::detail::parts<parameters>::type());
+                add_parts<T>(at.opaque(), typename wire::detail::parts<parameters>::type());
         } else if constexpr (wire::native<T> || wire::named_schema<T>) {
             return;
+        } else if constexpr (complex_number<T>) {
+            add<typename T::value_type>(unnamed.opaque().child("[]"));
+        } else if constexpr (wire::detail::own_cereal<T>) {
+            return; // its member types say nothing about its bytes
         } else if constexpr (container_adaptor<T>) {
-            add<typename T::container_type, T, Outer...>(unnamed);
+            add<typename T::container_type>(unnamed);
         } else if constexpr (requires { typename T::element_type; }) { // a smart pointer
-            add<std::remove_cv_t<typename T::element_type>, T, Outer...>(unnamed.child(""));
-        } else if constexpr (requires { typename T::value_type; }) {
-            constexpr bool is_list = requires { typename T::allocator_type; };
-            if (is_list) set_encoding(unnamed, "list");
-            add<std::remove_cv_t<typename T::value_type>, T, Outer...>(
-                (is_list ? unnamed : unnamed.opaque()).child("[]"));
+            add<std::remove_cv_t<typename T::element_type>>(unnamed.child(""));
+        } else if constexpr (list_type<T>) {
+            set_encoding(unnamed, "list");
+            add<std::remove_cv_t<typename T::value_type>>(unnamed.child("[]"));
         }
     }
+
+    std::set<std::type_index> outer_types_; ///< around the present one
 };
 
 template <class T>

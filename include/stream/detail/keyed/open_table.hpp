@@ -81,7 +81,8 @@ public:
     std::optional<Value> find(std::uint32_t group, const std::string& key) {
         if (const Value* changed = find_changed(group, key)) return *changed;
         const auto bytes = find_sealed(group, key);
-        return bytes ? std::optional(decoded(slot_of(group), key, *bytes).value) : std::nullopt;
+        if (!bytes) return std::nullopt;
+        return decoded(slot_of(group), key, *bytes).value;
     }
     /// The value for a change, and whether it is new.
     std::pair<Value&, bool> open(std::uint32_t group, const std::string& key) {

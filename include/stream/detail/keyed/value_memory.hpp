@@ -72,7 +72,8 @@ private:
             if (!value.valueless_by_exception())
                 std::visit([&](const auto& held) { this->add(held); }, value);
         } else if constexpr (traits::field_coded<T>) {
-            wire::for_each_field<T>([&]<class Field>(Field) { this->add(Field::get(value)); });
+            wire::for_each_field<T>(
+                [&]<class Field>(Field) { this->add_field(Field::get(value)); });
         } else {
             add_opaque(value);
         }
@@ -80,6 +81,13 @@ private:
     template <class Value>
     void add(const with_deadline<Value>& entry) {
         add(entry.value);
+    }
+    /// A field that is zero is never encoded, so its codec need not cope with it.
+    template <class T>
+    void add_field(const T& field) {
+        if constexpr (!std::is_trivially_copyable_v<T> && !wire::detail::field_coded<T>)
+            if (wire::detail::is_zero(field)) return;
+        add(field);
     }
     template <class Container>
     void add_elements(const Container& elements) {
