@@ -66,7 +66,8 @@ struct checkpoint_request {
         } catch (const storage::store_error& refused) {
             result = {storage::outcome::unavailable, refused.what()};
             is_corrupt = refused.why == storage::store_error::cause::corrupt;
-            is_unsupported = refused.why == storage::store_error::cause::unsupported;
+            is_unsupported = refused.why == storage::store_error::cause::unsupported ||
+                             (is_check() && refused.why == storage::store_error::cause::denied);
         } catch (const std::exception& failed) {
             result = {storage::outcome::unknown, failed.what()};
         }
@@ -80,8 +81,9 @@ private:
         value = std::move(found.value);
         version = found.version;
     }
+    bool is_check() const { return what == kind::list && lane == purpose::state && !keys.empty(); }
     void list(storage::key_value& store) {
-        if (lane == purpose::state && !keys.empty()) return keep_existing(store);
+        if (is_check()) return keep_existing(store);
         const storage::scan_result page = store.scan(key, cursor, 4, {timeout}); // it has values
         result = page;
         cursor = page.cursor;

@@ -103,16 +103,46 @@ TEST_CASE_FIXTURE(idle_job, "a listing that fails gives a warning, and delays no
     check_whole();
 }
 
-TEST_CASE_FIXTURE(idle_job, "a listing that fails once is repeated") {
+TEST_CASE_FIXTURE(idle_job, "a listing is retried through a brief failure, but not for ever") {
     run_two_members();
-    data.erase(key_of(group_of(1)));
-    bool has_failed = false;
+    gossip::time_point recovers = net.now() + 2s;
+    SUBCASE("brief") { data.erase(key_of(group_of(1))); }
+    SUBCASE("lasting") { recovers += 1h; }
     store.before_write = [&](const storage::write& w) {
-        if (w.action != storage::action::check || serving != worker_of(1)) return;
-        if (!std::exchange(has_failed, true)) throw std::runtime_error("the connection is reset");
+        if (w.action == storage::action::check && net.now() < recovers)
+            throw std::runtime_error("the connection is reset");
+    };
+    CHECK(stop(1) < 6s);
+    CHECK(has_logged("not known to exist") == (net.now() < recovers));
+    check_whole();
+}
+
+TEST_CASE_FIXTURE(idle_job, "if a listing meets a corrupt object, as on S3, all are read") {
+    run_two_members();
+    data.put(key_of(group_of(1)), "");
+    store.before_write = [&, owner = worker_of(1)](const storage::write& w) {
+        if (w.action == storage::action::check && serving == owner && !w.key.ends_with("probe"))
+            throw storage::store_error(storage::store_error::cause::corrupt, "an object is empty");
     };
     stop(1);
     check_whole();
+}
+
+TEST_CASE_FIXTURE(idle_job, "a program that answers a listing with a scan gets a warning") {
+    run_two_members();
+    holds = [&](const request& r) {
+        if (!is_listing(r)) return false;
+        if (r.cursor == "answered") return true;
+        request answer = r;
+        const storage::scan_result page = data.scan(r.key, r.cursor);
+        for (const storage::entry& each : page.entries) answer.keys.push_back(each.key);
+        answer.result = page;
+        const_cast<request&>(r).cursor = "answered";
+        net.engine(serving).answered(std::move(answer));
+        return true;
+    };
+    CHECK(stop(1) < 1s);
+    CHECK(has_logged("answers requests without checkpoint_request::perform"));
 }
 
 TEST_CASE_FIXTURE(idle_job, "while a listing hangs epochs commit, and after 10 s the last one") {

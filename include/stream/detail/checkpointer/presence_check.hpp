@@ -3,6 +3,7 @@
 
 #include "scrubber.hpp"
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
@@ -40,7 +41,7 @@ public:
     }
     void advance() {
         if (!unlisted_.empty() && context_.now >= deadline_) give_up("the store does not answer");
-        if (!unlisted_.empty() && batch_.empty()) send_listing();
+        if (!unlisted_.empty() && batch_.empty() && context_.now >= next_try_) send_listing();
         for (; !omitted_.empty() && io_.has_room(); omitted_.pop_front()) {
             const auto found = scrubber_.objects().find(omitted_.front());
             if (found != scrubber_.objects().end() && !scrubber_.lost().contains(found->first))
@@ -61,9 +62,12 @@ public:
 private:
     /// A store that tests keys one by one gets through so many within a request's timeout.
     static constexpr std::size_t max_batch = 128;
-    /// A single failure must not skip the check, and a lasting one must not delay the change.
-    static constexpr unsigned max_failures = 3;
+    /// A brief failure must not skip the check, and a lasting one must not hold up the change.
+    static constexpr unsigned max_failures = 12;
+    static constexpr duration retry_delay = std::chrono::milliseconds(250);
 
+    /// An answer that keeps this key comes from a program that has scanned instead.
+    std::string absent_key() const { return context_.keys.of_objects() + "absent"; }
     void send_listing() {
         request listing{.what = request::kind::list,
                         .lane = request::purpose::state,
@@ -74,21 +78,27 @@ private:
             listing.keys.push_back(context_.keys.of_object(name));
             if (batch_.size() == max_batch) break;
         }
+        listing.keys.push_back(absent_key());
         context_.requests.push_back(std::move(listing));
     }
     void on_listing(const request& done) {
         const std::vector<object_name> batch = std::exchange(batch_, {});
         if (unlisted_.empty()) return;
-        if (!done.result.ok()) {
-            if (++failures_ == max_failures) give_up(done.result.reason);
+        // One damaged object fails the whole listing, and only reads tell which it is.
+        if (!done.result.ok() && !done.is_corrupt) {
+            if (done.is_unsupported || ++failures_ == max_failures) give_up(done.result.reason);
+            next_try_ = context_.now + retry_delay;
             return;
         }
         failures_ = 0;
         deadline_ = context_.now + listing_timeout;
         const std::set<std::string> found(done.keys.begin(), done.keys.end());
+        if (!done.is_corrupt && (found.contains(absent_key()) || !done.cursor.empty()))
+            return give_up("this program answers requests without checkpoint_request::perform");
         for (const object_name& name : batch) {
             unlisted_.erase(name);
-            if (!found.contains(context_.keys.of_object(name))) omitted_.push_back(name);
+            if (done.is_corrupt || !found.contains(context_.keys.of_object(name)))
+                omitted_.push_back(name);
         }
     }
     void give_up(const std::string& reason) {
@@ -106,7 +116,7 @@ private:
     std::vector<object_name> batch_;  ///< of the listing that is under way
     std::deque<object_name> omitted_; ///< by a listing, and yet to be read
     unsigned failures_ = 0;           ///< since the last listing that succeeded
-    time_point deadline_ = never;
+    time_point deadline_ = never, next_try_ = at_once;
 };
 
 } // namespace joinery::stream::detail::checkpointing
