@@ -2,6 +2,7 @@
 #pragma once
 
 #include "../containers/backoff.hpp"
+#include "../containers/bindings.hpp"
 #include "../stream/outbox.hpp"
 #include "detail/connectors/sink/shared_sink.hpp"
 #include "detail/runtime/consumer/sink_threads.hpp"
@@ -117,7 +118,7 @@ public:
         }
         if (const std::uint64_t restored =
                 stream::detail::outbox_access::restored_generation(*this);
-            std::exchange(assigned_generation_, restored) != restored)
+            restored != 0 && std::exchange(assigned_generation_, restored) != restored)
             threads_.assign(restored, stream::detail::outbox_access::owned_slots(*this));
         for (auto& done : threads_.take_answers()) {
             if (!this->awaits(done.step)) continue;
@@ -184,6 +185,15 @@ private:
     detail::sink_threads<step> threads_;
 };
 
+using containers::get;
+
 } // namespace joinery::extras
+
+template <>
+struct std::tuple_size<joinery::extras::threaded_outbox_options>
+    : joinery::containers::bindings<
+          &joinery::extras::threaded_outbox_options::connections,
+          &joinery::extras::threaded_outbox_options::max_undelivered_bytes,
+          &joinery::extras::threaded_outbox_options::accepts_any_sink> {};
 
 #pragma pop_macro("emit")

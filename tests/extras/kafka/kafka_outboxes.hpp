@@ -142,6 +142,8 @@ inline void job::restore(worker& owner, const std::vector<std::uint32_t>& groups
     };
     std::erase_if(event.journals, is_foreign);
     std::erase_if(event.groups, is_foreign);
+    owner.output.suspend(); // as a consumer does while it loads the state
+    owner.output.advance(owner);
     keeper.restore(owner.state, event);
     owner.groups = groups;
     owner.output.restore(event);

@@ -134,6 +134,56 @@ TEST_CASE("Kafka: a former owner that nobody has fenced does not repeat the rows
     CHECK(former.warnings.find("another producer has written there") != std::string::npos);
 }
 
+TEST_CASE("Kafka: key groups that are too slow together share smaller transactions") {
+    using operation = extras::detail::kafka_operation;
+    constexpr std::uint32_t groups = 8;
+    extras::detail::kafka_planner<stream::step_head> planner(2, 0ms);
+    const auto push = [&](stream::sink_slot slot) {
+        stream::step_head step;
+        step.kind = stream::step_kind::commit;
+        step.slot = slot;
+        planner.push({step}, 0ms);
+    };
+    int timeouts = 0;
+    const auto run_lane = [&](std::size_t lane) {
+        while (const auto next = planner.next(lane)) {
+            extras::detail::kafka_outcome outcome;
+            if (next->what == operation::kind::write && planner.steps(lane).size() > 3) {
+                outcome.failure = std::make_exception_ptr(stream::store_failure("timed out"));
+                ++timeouts;
+            }
+            planner.done(lane, outcome, 0ms);
+        }
+    };
+    std::vector<stream::sink_slot> slots;
+    for (std::uint32_t each = 0; each < groups; ++each)
+        slots.push_back(stream::sink_slot::partition(each));
+    planner.assign(1, slots);
+    for (const stream::sink_slot slot : slots) {
+        stream::step_head acquire;
+        acquire.kind = stream::step_kind::acquire;
+        acquire.slot = slot;
+        planner.push({acquire}, 0ms);
+    }
+    run_lane(1);
+    REQUIRE(planner.take_answers().size() == groups);
+
+    for (int epoch = 0; epoch < 10; ++epoch) {
+        for (const stream::sink_slot slot : slots) push(slot);
+        for (std::uint32_t delivered = 0; delivered < groups;) {
+            run_lane(1);
+            run_lane(0);
+            for (const auto& answer : planner.take_answers()) {
+                if (answer.failure)
+                    push(answer.step.slot);
+                else
+                    ++delivered;
+            }
+        }
+    }
+    CHECK(timeouts == 2); // with 8 steps, and with 4
+}
+
 TEST_CASE("Kafka: a row that Kafka never takes fails only its group's step") {
     if (!extras_test::has_kafka()) return;
     job refused("refused-row");

@@ -132,6 +132,29 @@ TEST_CASE_FIXTURE(consumer_job, "a table that is changed between steps draws a w
     CHECK(logs("write_outside_handler", "a recovery may drop it"));
 }
 
+TEST_CASE_FIXTURE(consumer_job, "an idle consumer carries out the drop of a table") {
+    clicks.all[0].records = {{1, "a"}};
+    {
+        consumer_worker older(*this);
+        const auto table = older.state.table<std::string, int>(3);
+        older.loop.read("clicks", clicks, [&](const extras::consumer_record& click) {
+            for (char each = 0; each < 100; ++each) // more than one slice
+                table.put(click.group, std::string(60'000, each), 1);
+            older.output.emit(click.group, "written");
+        });
+        older.start();
+        REQUIRE(older.delivers({"written"}));
+        older.stop();
+    }
+    consumer_worker newer(*this);
+    newer.state.drop_table(3);
+    newer.count_clicks();
+    REQUIRE(newer.reaches([&] { return newer.state.is_dropped(3); }));
+    CHECK(newer.handled == 0);
+    CHECK(newer.state.live_bytes() < 1000);
+    CHECK_FALSE(has_logged("write_outside_handler"));
+}
+
 TEST_CASE_FIXTURE(consumer_job, "an idle consumer sleeps until its source wakes it") {
     options.interval = 5s;
     waking_topic source;

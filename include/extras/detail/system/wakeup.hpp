@@ -31,7 +31,7 @@ private:
 };
 
 /// Specialised for each source that can notify a wakeup whenever a poll may find more. A class
-/// derived from such a source may have other records, so it is polled like any other.
+/// derived from a Kafka source may have other records, so it is polled like any other.
 template <class Source>
 struct source_wakeup {
     static bool connect(Source&, const std::shared_ptr<wakeup>&) { return false; }

@@ -78,6 +78,7 @@ public:
 
     void assign(std::uint64_t generation, const std::vector<stream::sink_slot>& owned) {
         drop_waiting();
+        max_steps_ = SIZE_MAX;
         // In a generation that this worker has missed, any slot may have had another owner.
         const bool is_successor = generation == std::exchange(generation_, generation) + 1;
         const std::set<stream::sink_slot> kept(owned.begin(), owned.end());
@@ -93,6 +94,7 @@ public:
     }
     /// `now` is the time of any steady clock.
     void push(sized_step<Step> next, milliseconds now) {
+        if (now >= max_steps_end_) max_steps_ = SIZE_MAX;
         const stream::sink_slot slot = next.step.slot;
         const slot_state& state =
             states_.try_emplace(slot, slot_state{{backoff_, 64 * backoff_}}).first->second;
@@ -220,7 +222,7 @@ private:
             const auto each = rest++;
             if (task_for(*each) != task::share) continue;
             bytes += each->bytes;
-            if (bytes > max_bytes_) break;
+            if (bytes > max_bytes_ || lane.steps.size() == max_steps_) break;
             take(lane, each, task::share);
         }
         if (lane.steps.empty()) return;
@@ -302,6 +304,10 @@ private:
         }
         const bool is_shared = lane.purpose == task::share;
         const bool may_retry = is_retriable(failed.failure);
+        if (is_shared && may_retry && suspects.size() > 1) { // together they may be too slow
+            max_steps_ = suspects.size() / 2;
+            max_steps_end_ = now + std::chrono::minutes(10);
+        }
         for (const stream::sink_slot slot : suspects) {
             slot_state& state = states_.at(slot);
             state.has_failed = true;
@@ -355,6 +361,8 @@ private:
 
     milliseconds backoff_;
     std::size_t max_bytes_;
+    std::size_t max_steps_ = SIZE_MAX; ///< of a shared transaction; lower after a failure
+    milliseconds max_steps_end_{0};
     std::uint64_t generation_ = 0;
     std::vector<lane_state> lanes_;
     std::map<stream::sink_slot, slot_state> states_;

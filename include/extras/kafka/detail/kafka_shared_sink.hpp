@@ -38,7 +38,8 @@ public:
           planner_(connections + 1, backoff) {
         try {
             for (std::size_t index = 0; index <= connections; ++index)
-                threads_.emplace_back().start([this, index, write] { serve(index, write); });
+                threads_.emplace_back().start(
+                    [this, index, copy = std::make_shared<Write>(write)] { serve(index, *copy); });
         } catch (...) {
             request_stop();
             throw;
@@ -70,7 +71,7 @@ private:
     }
 
     template <class Write>
-    void serve(std::size_t index, Write write) {
+    void serve(std::size_t index, Write& write) {
         const bool is_shared = index == planner::shared_lane;
         kafka_lane lane(*context_, is_shared);
         for (std::unique_lock held(guard_);;) {

@@ -47,8 +47,11 @@ public:
     void share(Start start) {
         shared_ = start([this](std::vector<answer> answers) { queue(answers); });
     }
-    /// The threads call `wake` once they have queued answers. Precondition: no step was pushed yet.
-    void on_answer(std::function<void()> wake) { wake_ = std::move(wake); }
+    /// The threads call `wake` once they have queued answers.
+    void on_answer(std::function<void()> wake) {
+        const std::lock_guard held(answers_guard_);
+        wake_ = std::move(wake);
+    }
     void assign(std::uint64_t generation, const std::vector<stream::sink_slot>& owned) {
         if (shared_) shared_->assign(generation, owned);
     }
@@ -97,11 +100,9 @@ private:
         }
     }
     void queue(std::span<answer> answers) {
-        {
-            const std::lock_guard held(answers_guard_);
-            for (answer& each : answers) answers_.push_back(std::move(each));
-            has_answers_ = true;
-        }
+        const std::lock_guard held(answers_guard_);
+        for (answer& each : answers) answers_.push_back(std::move(each));
+        has_answers_ = true;
         if (wake_) wake_();
     }
 
