@@ -18,6 +18,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <thread>
 #include <utility>
 #include <vector>
 
@@ -96,6 +97,10 @@ private:
     static constexpr std::chrono::milliseconds pause{100};
     /// The thread wakes this often, so that it can tell when the process was stopped.
     static constexpr std::chrono::milliseconds heartbeat{10};
+    /// The client queues a fetch's partitions one by one. To free the first one's messages while it
+    /// allocates the others' makes both threads contend for the allocator, so this one waits.
+    static constexpr int large_batch = 32;
+    static constexpr std::chrono::milliseconds parsing_time{1};
     /// A check would take as long as a slow fetch, so a busy machine must not cause one for each.
     static constexpr std::chrono::milliseconds max_pause_if_slow{500};
 
@@ -145,6 +150,7 @@ private:
                 wake_readers();
             has_backlog_ = count > 1000 || received_ > 16 * chunk_size;
             if (has_backlog_ || has_changed) client_.resume_fetching(started_);
+            if (!has_backlog_ && count >= large_batch) std::this_thread::sleep_for(parsing_time);
         }
     }
 
