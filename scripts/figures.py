@@ -99,6 +99,8 @@ COMPILERS = ("clang++-16 -O0", "g++ -O2")
 INTERFACES = ("", ", shared_replica")
 SHARES = ("1 %", "0.1 %")
 IN_MEMORY, ON_ROCKSDB = "100,000 keys in memory: ", "10 million keys on RocksDB: "
+BACKLOG, STEADY, WIDE = "a backlog in memory: ", "a steady rate: ", "rows in 128 partitions: "
+CPU_RATE, DELAY = "records a CPU second", "p99 to visible output"
 CHURNS = ("clean", "1 % crashes")
 
 # What both pages show.
@@ -223,8 +225,12 @@ KEYED_STATE: Tables = {
     "that peak with 128": beside_streams("128 partitions: peak memory"),
     "that peak on RocksDB": beside_streams(ON_ROCKSDB + "peak memory"),
     "from a kill to output": beside_streams("a million keys: kill to output"),
-    "p99 from a record": beside_streams(IN_MEMORY + "p99 to visible output"),
-    "that delay with 128": beside_streams("128 partitions: p99 to visible output"),
+    "records a CPU second of workers": beside_streams(BACKLOG + CPU_RATE),
+    "the same at a steady": beside_streams(STEADY + CPU_RATE),
+    "p99 from a record": beside_streams(STEADY + DELAY),
+    "that delay with 128": beside_streams(WIDE + DELAY),
+    "the same if rows have": beside_streams("rows under other keys: " + DELAY),
+    "that delay with an interval": beside_streams("an interval of 100 ms: " + DELAY),
 }
 
 CRDTS: Tables = {
@@ -321,7 +327,9 @@ README: Tables = {
         "bytes written, over Flink's incremental checkpoints"
     ],
     "bytes written, over Flink's changelog": ["bytes written, over Flink's changelog"],
-    "p99 of the delay": ["128 partitions: p99 to visible output, ours over theirs"],
+    "CPU time in a backlog": cost(BACKLOG + CPU_RATE + ", ours over theirs"),
+    "CPU time at a steady rate": cost(STEADY + CPU_RATE + ", ours over theirs"),
+    "p99 of the delay": [WIDE + DELAY + ", ours over theirs"],
     "CPU time for CSV": cost("100,000 keys: over Polars"),
     "CPU time for an access log": cost("access log: over Polars"),
 }

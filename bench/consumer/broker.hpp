@@ -11,6 +11,7 @@
 #include <sstream>
 #include <stdexcept>
 #include <string>
+#include <string_view>
 #include <sys/socket.h>
 #include <thread>
 #include <unistd.h>
@@ -33,12 +34,33 @@ inline double cpu_seconds_of(pid_t process) {
     return static_cast<double>(replicas::ns_of(clock)) / 1e9;
 }
 
-/// The broker of the tests. Construct it while this process has no other child.
+// Parts of the names of a JVM's threads. The serial collector runs in the second.
+inline constexpr std::string_view jvm_compiler = "CompilerThre", jvm_collector = "VM Thread";
+
+/// The CPU time of the threads whose names have this text, as long as none of them ends.
+inline double thread_seconds_of(pid_t process, std::string_view name) {
+    double nanoseconds = 0;
+    for (const auto& thread :
+         std::filesystem::directory_iterator("/proc/" + std::to_string(process) + "/task")) {
+        std::string title;
+        std::getline(std::ifstream(thread.path() / "comm"), title);
+        double used = 0;
+        if (title.find(name) != std::string::npos)
+            std::ifstream(thread.path() / "schedstat") >> used;
+        nanoseconds += used;
+    }
+    return nanoseconds / 1e9;
+}
+
+/// The broker of the tests, with both compilers. Construct it while this process has no other
+/// child.
 class broker {
 public:
     /// Throws std::runtime_error if it is not installed.
     broker() {
-        tool_.start({kafka_tool, "broker"});
+        tool_.start({"env",
+                     "_JAVA_OPTIONS=-XX:TieredStopAtLevel=4 -XX:-UseDynamicNumberOfCompilerThreads",
+                     kafka_tool, "broker"});
         address_ = tool_[0].line();
         java_ = child_of(child_of(::getpid()));
     }
@@ -48,7 +70,10 @@ public:
     }
 
     const std::string& address() const { return address_; }
-    double cpu_seconds() const { return cpu_seconds_of(java_); }
+    /// Without its compiler's, which would fall on the side that runs first.
+    double cpu_seconds() const {
+        return cpu_seconds_of(java_) - thread_seconds_of(java_, jvm_compiler);
+    }
 
     void make_topic(const std::string& name, std::int32_t partitions) const {
         replicas::processes tool;

@@ -24,6 +24,8 @@ std::array<char, 8 * Count> packed(const std::array<std::uint64_t, Count>& numbe
     return bytes;
 }
 
+inline std::string_view serial_of(std::string_view value) { return value.substr(0, 8); }
+
 inline std::uint64_t number_at(std::string_view bytes, std::size_t index) {
     std::uint64_t number = 0;
     for (const char each : bytes.substr(8 * index, 8))

@@ -25,6 +25,7 @@ struct workload {
     std::uint64_t keys = 0;        ///< the first records have each once, in order
     std::uint64_t active_keys = 0; ///< the others draw theirs evenly from so many
     bool uses_rocksdb = false;
+    bool changes_keys = false; ///< a row's key is its serial number, and not its record's key
 };
 
 inline std::size_t digest_of(std::string_view key, std::string_view value) {
@@ -38,8 +39,8 @@ public:
     input(broker& server, const workload& given)
         : load(given),
           name(server.unused_name()),
-          producer_(server.address(), {{"enable.idempotence", "true"}, {"linger.ms", "10"}}, {},
-                    [](rd_kafka_t*, const rd_kafka_message_t*, void*) {}),
+          producer_(server.address(), {{"enable.idempotence", "true"}, {"linger.ms", linger_ms()}},
+                    {}, [](rd_kafka_t*, const rd_kafka_message_t*, void*) {}),
           totals_(given.keys),
           rows_(static_cast<std::size_t>(given.partitions)) {
         server.make_topic(name, load.partitions);
@@ -69,6 +70,12 @@ public:
     }
 
 private:
+    // librdkafka sends a request for each partition, so this makes 640 a second.
+    std::string linger_ms() const { return std::to_string(1000 * load.partitions / 640); }
+    std::int32_t partition_of(std::string_view key) const {
+        return rd_kafka_msg_partitioner_murmur2(topic_.get(), key.data(), key.size(),
+                                                load.partitions, nullptr, nullptr);
+    }
     void flush() {
         require(rd_kafka_flush(producer_.get(), 60'000) == RD_KAFKA_RESP_ERR_NO_ERROR,
                 "the broker does not take the records");
@@ -77,8 +84,7 @@ private:
         const std::uint64_t serial = size_++, amount = random_() % 1000;
         const std::uint64_t index = serial < load.keys ? serial : random_() % load.active_keys;
         const std::string key = "user" + std::to_string(100'000'000 + index);
-        const std::int32_t partition = rd_kafka_msg_partitioner_murmur2(
-            topic_.get(), key.data(), key.size(), load.partitions, nullptr, nullptr);
+        const std::int32_t partition = partition_of(key);
         auto value = packed<4>({serial, amount, random_(), random_()});
         while (rd_kafka_produce(topic_.get(), partition, RD_KAFKA_MSG_F_COPY, value.data(),
                                 value.size(), key.data(), key.size(), nullptr) != 0) {
@@ -91,8 +97,9 @@ private:
         sum += amount;
         if (serial % records_per_row != 0) return;
         const auto row = packed<3>({serial, count, sum});
-        rows_[static_cast<std::size_t>(partition)].push_back(
-            digest_of(key, {row.data(), row.size()}));
+        const std::string_view bytes(row.data(), row.size());
+        const std::string_view row_key = load.changes_keys ? serial_of(bytes) : key;
+        rows_[static_cast<std::size_t>(partition_of(row_key))].push_back(digest_of(row_key, bytes));
     }
 
     extras::detail::kafka_handle producer_;

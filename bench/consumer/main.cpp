@@ -11,36 +11,19 @@
 #include <filesystem>
 #include <optional>
 #include <string>
+#include <vector>
 
 namespace joinery::bench::consumers {
 namespace {
 
-struct scenario {
-    std::string name;
-    workload load;
-    std::uint64_t records = 0, skipped = 0; ///< of the backlog
-    int heap_megabytes = 0;
-    std::optional<aim> rate_aim = {}; ///< without it, no row of the scenario has a bar
-};
+constexpr int turns = 3;
+constexpr side ours;
 
-const scenario in_memory{.name = "100,000 keys in memory",
-                         .load = {.keys = 100'000, .active_keys = 100'000},
-                         .records = 8'000'000,
-                         .skipped = warm_up_records,
-                         .heap_megabytes = 96,
-                         .rate_aim = aim{2, 5}};
-const scenario wide{.name = "128 partitions",
-                    .load = {.partitions = 128, .keys = 100'000, .active_keys = 100'000},
-                    .records = 8'000'000,
-                    .skipped = warm_up_records,
-                    .heap_megabytes = 192};
-const scenario on_disk{
-    .name = "10 million keys on RocksDB",
-    .load = {.keys = 10'000'000, .active_keys = 10'000'000, .uses_rocksdb = true},
-    .records = 13'000'000,
-    .skipped = 10'500'000,
-    .heap_megabytes = 192,
-    .rate_aim = aim{1.2, 3}};
+const workload narrow{.keys = 100'000, .active_keys = 100'000};
+const workload wide{.partitions = 128, .keys = 100'000, .active_keys = 100'000};
+const workload shuffled{
+    .partitions = 128, .keys = 100'000, .active_keys = 100'000, .changes_keys = true};
+const workload large{.keys = 10'000'000, .active_keys = 10'000'000, .uses_rocksdb = true};
 
 /// What both sides are compared by.
 struct metric {
@@ -55,75 +38,188 @@ const metric cpu_rate{"records a CPU second", "k", better::more};
 const metric memory{"peak memory", "MB"};
 const metric delay{"p99 to visible output", "s"};
 const metric recovery{"kill to output", "s"};
-const std::string million_keys = "a million keys";
 
-void compare(rows& table, const std::string& of, const metric& by, double ours, double theirs,
+/// A figure of each turn.
+struct figures {
+    std::vector<double> ours, theirs;
+};
+
+void compare(rows& table, const std::string& of, const metric& by, const figures& all,
              const std::optional<aim>& to) {
-    table.plain(by.row(of, name_of(side::joinery)), by.unit, ours, by.way);
-    table.plain(by.row(of, name_of(side::streams)), by.unit, theirs, by.way);
+    table.plain(by.row(of, side::our_name), by.unit, median(all.ours), by.way);
+    table.plain(by.row(of, side::their_name), by.unit, median(all.theirs), by.way);
+    const std::vector<double> ratios = over(all.ours, all.theirs);
     if (to)
-        table.figure(by.row(of), "x", ours / theirs, *to, by.way);
+        table.figure(by.row(of), "x", median(ratios), *to, by.way, spread(ratios));
     else
-        table.plain(by.row(of), "x", ours / theirs, by.way);
+        table.plain(by.row(of), "x", median(ratios), by.way);
 }
 
-void scenario_rows(rows& table, broker& server, const scenario& given) {
-    const auto add = [&](const metric& by, double ours, double theirs, const aim& to) {
-        compare(table, given.name, by, ours, theirs,
-                given.rate_aim ? std::optional(to) : std::nullopt);
-    };
-    input records(server, given.load);
-    records.append(given.records);
-    const auto read = [&](side which) {
-        return read_backlog(server, which, records, given.skipped, given.heap_megabytes);
-    };
-    const backlog_result ours = read(side::joinery), theirs = read(side::streams);
-    add(cpu_rate, ours.cpu_rate / 1e3, theirs.cpu_rate / 1e3, given.rate_aim.value_or(aim{}));
-    add(memory, ours.peak_bytes / 1e6, theirs.peak_bytes / 1e6, {0.5, 0.2});
-    if (given.load.uses_rocksdb || !table.wanted(delay.row(given.name))) return;
+/// A comparison is fair only while these hold.
+void fairness_rows(rows& table, const std::string& of, const std::vector<usage>& theirs) {
+    double compiler = 0, collector = 0;
+    for (const usage& each : theirs) {
+        compiler = (std::max)(compiler, 100 * each.compiler / each.workers);
+        collector = (std::max)(collector, 100 * each.collector / each.workers);
+    }
+    table.figure(of + ": most of a JVM's CPU time in its compiler", "%", compiler, {10, 10});
+    table.figure(of + ": most of a JVM's CPU time in its collector", "%", collector, {10, 10});
+}
 
-    const double rate = (std::min)(ours.rate, theirs.rate) / 2;
-    const auto delay_of = [&](side which) {
-        return measure_delay(server, which, given.load, rate, given.heap_megabytes);
-    };
-    const double our_delay = delay_of(side::joinery);
-    add(delay, our_delay, delay_of(side::streams), {1.3, 1});
+/// The broker, and the JVMs for all rows but those that need a small heap or a kill.
+class testbed {
+public:
+    broker server;
+
+    /// The first call warms up the JVMs, the broker's included.
+    side peer() {
+        if (jvms_) return {&*jvms_};
+        const side streams{&jvms_.emplace(2048)};
+        std::puts("  warming up");
+        input records(server, narrow);
+        records.append(4'000'000);
+        read_backlog(server, streams, records, narrow.keys);
+        read_steadily(server, ours, narrow, 10'000, 100);
+        for (int left = 12; left > 0; --left) {
+            const usage used = read_steadily(server, streams, narrow, 10'000, 20).used;
+            if (used.compiler < used.workers / 10) break;
+        }
+        std::puts("  measuring");
+        return streams;
+    }
+
+private:
+    std::optional<jvm_pair> jvms_;
+};
+
+struct backlog {
+    std::string name;
+    workload load;
+    std::uint64_t skipped = 0;
+    std::uint64_t our_records = 0, their_records = 0; ///< so that each window has many commits
+    aim rate_aim;
+};
+
+void backlog_rows(rows& table, testbed& bed, const backlog& given) {
+    const side streams = bed.peer();
+    input our_records(bed.server, given.load), their_records(bed.server, given.load);
+    our_records.append(given.our_records);
+    their_records.append(given.their_records);
+
+    figures rates;
+    std::vector<usage> theirs;
+    for (int turn = 0; turn < turns; ++turn) {
+        theirs.push_back(read_backlog(bed.server, streams, their_records, given.skipped));
+        rates.theirs.push_back(theirs.back().cpu_rate() / 1e3);
+        const usage used = read_backlog(bed.server, ours, our_records, given.skipped);
+        rates.ours.push_back(used.cpu_rate() / 1e3);
+    }
+    compare(table, given.name, cpu_rate, rates, given.rate_aim);
+    fairness_rows(table, given.name, theirs);
+}
+
+struct steady {
+    std::string name;
+    workload load;
+    double rate = 0; ///< records a second
+    int interval_ms = 1000;
+    aim delay_aim;
+    std::optional<aim> rate_aim = {}; ///< without it, there is no such row
+};
+
+void steady_rows(rows& table, testbed& bed, const steady& given) {
+    const side streams = bed.peer();
+    figures rates, delays;
+    std::vector<usage> theirs;
+    std::vector<double> idle_cores;
+    for (int turn = 0; turn < turns; ++turn) {
+        const double feeding =
+            given.rate_aim ? measure_feeding(bed.server, given.load, given.rate) : 0;
+        const auto measure = [&](side which, std::vector<double> figures::*of) {
+            auto [used, p99] =
+                read_steadily(bed.server, which, given.load, given.rate, given.interval_ms);
+            used.broker -= feeding * used.records;
+            (rates.*of).push_back(used.cpu_rate() / 1e3);
+            (delays.*of).push_back(p99);
+            idle_cores.push_back(used.idle / used.time);
+            return used;
+        };
+        theirs.push_back(measure(streams, &figures::theirs));
+        measure(ours, &figures::ours);
+    }
+    if (given.rate_aim) compare(table, given.name, cpu_rate, rates, given.rate_aim);
+    compare(table, given.name, delay, delays, given.delay_aim);
+    fairness_rows(table, given.name, theirs);
+    table.figure(given.name + ": idle cores", "", median(idle_cores), {0.5, 0.5}, better::more);
+}
+
+struct footprint {
+    std::string name;
+    workload load;
+    std::uint64_t records = 0;
+    int heap_megabytes = 0;
+    std::optional<aim> memory_aim = {};
+};
+
+void memory_rows(rows& table, testbed& bed, const footprint& given) {
+    input records(bed.server, given.load);
+    records.append(given.records);
+    const double our_peak = measure_memory(bed.server, ours, records);
+    jvm_pair jvms(given.heap_megabytes);
+    const double their_peak = measure_memory(bed.server, {&jvms}, records);
+    compare(table, given.name, memory, {{our_peak / 1e6}, {their_peak / 1e6}}, given.memory_aim);
 }
 
 // Few keys change after the first million records, so that Kafka Streams' changelog is about as
 // short as after a compaction.
-void recovery_rows(rows& table, broker& server) {
+void recovery_rows(rows& table, testbed& bed, const std::string& name) {
     const workload load{.keys = 1'000'000, .active_keys = 1000};
-    constexpr int heap_megabytes = 256;
-    double ours = 0, theirs = 0;
+    double our_time = 0, their_time = 0;
     for (std::size_t victim = 0; victim < 2; ++victim) {
-        ours += measure_recovery(server, side::joinery, load, victim, heap_megabytes);
-        theirs += measure_recovery(server, side::streams, load, victim, heap_megabytes);
+        our_time += measure_recovery(bed.server, ours, load, victim);
+        jvm_pair jvms(256);
+        their_time += measure_recovery(bed.server, {&jvms}, load, victim);
     }
-    compare(table, million_keys, recovery, ours / 2, theirs / 2, aim{1, 0.3});
+    compare(table, name, recovery, {{our_time / 2}, {their_time / 2}}, aim{1, 0.3});
 }
 
+const backlog backlogs[] = {
+    {"a backlog in memory", narrow, 1'000'000, 16'000'000, 5'000'000, {4, 8}},
+    {"a backlog on RocksDB", large, 10'500'000, 14'000'000, 14'000'000, {1.2, 3}},
+};
+const steady steady_rates[] = {
+    {"an interval of 100 ms", narrow, 10'000, 100, {1, 0.7}},
+    {"a steady rate", narrow, 50'000, 1000, {1.3, 1}, aim{2, 5}},
+    {"rows in 128 partitions", wide, 20'000, 1000, {0.9, 0.6}},
+    {"rows under other keys", shuffled, 20'000, 1000, {1.3, 0.6}},
+};
+const footprint footprints[] = {
+    {"100,000 keys in memory", narrow, 8'000'000, 96, aim{0.5, 0.2}},
+    {"128 partitions", wide, 8'000'000, 192},
+    {"10 million keys on RocksDB", large, 13'000'000, 192, aim{0.5, 0.2}},
+};
+
 void all_rows(rows& table) {
-    std::optional<broker> server;
+    std::optional<testbed> bed;
     try {
         require(std::filesystem::exists(sibling("streams") + "/Counts.class"), "no peer");
-        server.emplace();
+        bed.emplace();
     } catch (const std::runtime_error&) {
         std::puts("  it needs Java, build/kafka and build/streams-jars: scripts/setup --bench");
     }
-    for (const scenario& each : {in_memory, wide, on_disk}) {
-        const auto run = [&](rows& into) {
-            if (server) scenario_rows(into, *server, each);
+    const auto with_broker = [&](auto add_rows, const auto& given) {
+        return [&bed, add_rows, given](rows& into) {
+            if (bed) add_rows(into, *bed, given);
         };
-        if (each.load.uses_rocksdb)
-            table.section({cpu_rate.row(each.name), memory.row(each.name)}, run);
-        else
-            table.section({cpu_rate.row(each.name), memory.row(each.name), delay.row(each.name)},
-                          run);
-    }
-    table.section({recovery.row(million_keys)}, [&](rows& into) {
-        if (server) recovery_rows(into, *server);
-    });
+    };
+    for (const steady& each : steady_rates)
+        table.section({delay.row(each.name)}, with_broker(steady_rows, each));
+    for (const backlog& each : backlogs)
+        table.section({cpu_rate.row(each.name)}, with_broker(backlog_rows, each));
+    for (const footprint& each : footprints)
+        table.section({memory.row(each.name)}, with_broker(memory_rows, each));
+    const std::string million_keys = "a million keys";
+    table.section({recovery.row(million_keys)}, with_broker(recovery_rows, million_keys));
 }
 
 } // namespace

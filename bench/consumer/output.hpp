@@ -44,9 +44,12 @@ public:
 
     std::uint64_t size() const { return size_; }
 
-    /// Whether each partition has just the rows that it should, in their order.
-    bool equals(const input& records) const {
+    /// Whether each partition has just the rows that it should, in their order. Rows that come from
+    /// several partitions have none.
+    bool equals(const input& records) {
         const std::lock_guard held(guard_);
+        if (records.load.changes_keys)
+            for (auto& each : rows_) std::ranges::sort(each, {}, &sighting::serial);
         return std::ranges::equal(rows_, records.rows(), [](const auto& seen, const auto& wanted) {
             return std::ranges::equal(seen, wanted, {}, &sighting::digest);
         });

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Our side of job.hpp. It does what streams/Counts.java does.
 //
-//   worker BROKER INPUT JOB memory|rocksdb FOLDER NAME ADDRESS SEED MIN_MEMBERS
+//   worker BROKER INPUT JOB memory|rocksdb key|serial INTERVAL_MS FOLDER NAME ADDRESS SEED MIN_MEMBERS
 #include "format.hpp"
 
 #include <extras/consumer.hpp>
@@ -44,11 +44,12 @@ void answer_driver(const extras::shared_checkpointer<>& checkpoints) {
 }
 
 [[noreturn]] void work(const std::vector<std::string>& words) {
-    const std::string &broker = words[1], &input = words[2], &job = words[3], &name = words[6];
-    const std::filesystem::path folder = words[5];
+    const std::string &broker = words[1], &input = words[2], &job = words[3], &name = words[8];
+    const std::chrono::milliseconds interval(std::stoi(words[6]));
+    const std::filesystem::path folder = words[7];
     extras::host host({.name = name,
-                       .listen = words[7],
-                       .seeds = {words[8]},
+                       .listen = words[9],
+                       .seeds = {words[10]},
                        .data = folder,
                        .takes_signals = false});
     stream::keyed_state state(
@@ -56,14 +57,21 @@ void answer_driver(const extras::shared_checkpointer<>& checkpoints) {
     const auto table = state.table<std::string, totals>(1);
     extras::threaded_outbox<row> output(
         host, state, [&] { return extras::kafka_sink(broker, job); },
-        [topic = job + "-rows"](extras::kafka_transaction& to, const row& next) {
+        [topic = job + "-rows", changes_keys = words[5] == "serial"](extras::kafka_transaction& to,
+                                                                     const row& next) {
             const auto& [key, serial, own] = next;
             const auto value = packed<3>({serial, own.first, own.second});
-            to.send(topic, key, std::string_view(value.data(), value.size()));
-        });
-    // The least that keeps the full rate, as with the other side's heap.
+            const std::string_view bytes(value.data(), value.size());
+            to.send(topic, changes_keys ? serial_of(bytes) : key, bytes);
+        },
+        {.shares_transactions = true});
+    // The least read-ahead that keeps the full rate.
     extras::kafka_source source(
-        broker, input, {.settings = {{"queued.min.messages", "10000"}}, .read_ahead = 4U << 20U});
+        broker, input,
+        {.settings = {{"queued.min.messages", "10000"},
+                      {"fetch.min.bytes", "262144"},
+                      {"fetch.wait.max.ms", std::to_string(interval.count() / 20)}},
+         .read_ahead = 4U << 20U});
     extras::kafka_consumer_group lag(broker, input, job);
 
     const auto on_record = [&](const extras::consumer_record& record) {
@@ -77,7 +85,7 @@ void answer_driver(const extras::shared_checkpointer<>& checkpoints) {
     extras::consumer loop(host, state, output);
     loop.read(input, source, on_record, {.group = &lag});
     loop.start([&] { return extras::sqlite((folder / "checkpoints.db").string()); },
-               {.job = job, .min_members = std::stoul(words[9])});
+               {.job = job, .interval = interval, .min_members = std::stoul(words[11])});
     std::thread(answer_driver, std::cref(loop.checkpoints())).detach();
     while (loop.step(std::chrono::milliseconds(100))) {}
     std::_Exit(1);
@@ -87,7 +95,7 @@ void answer_driver(const extras::shared_checkpointer<>& checkpoints) {
 } // namespace joinery::bench::consumers
 
 int main(int argc, char** argv) try {
-    if (argc != 10) return 2;
+    if (argc != 12) return 2;
     joinery::bench::consumers::work({argv, argv + argc});
 } catch (const std::exception& failed) {
     std::fprintf(stderr, "error: %s\n", failed.what());
