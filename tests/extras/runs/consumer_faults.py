@@ -193,6 +193,9 @@ def run(programs: list[list[str]], broker: Broker, postgres: str, seed: int,
         job = held.enter_context(closing(MixedJob(programs, options, folder)))
         faults = Faults(job, sink, sessions, seed, [] if is_live else ["--pause-ms", str(PAUSE_MS)])
 
+        def has_finished() -> bool:
+            return not is_live and all(each.process.poll() is not None for each in job.running)
+
         if is_live:
             topics.write([each for each in lines if each.topic == "profiles"])
             with live_feed(topics, [each for each in lines if each.topic == "clicks"]):
@@ -207,10 +210,13 @@ def run(programs: list[list[str]], broker: Broker, postgres: str, seed: int,
             job.send(job.running, signal.SIGKILL)
             job.start(1)
         # Each epoch is a transaction, so after the outage a slow broker needs long for the rest.
-        while (count := sink.count()) < sessions:
-            job.wait_for("further output", lambda before=count: sink.count() > before)
+        while (count := sink.count()) < sessions and not has_finished():
+            job.wait_for("further output",
+                         lambda before=count: sink.count() > before or has_finished())
         if not is_live:
             job.expect_clean_exit(job.running)
+        # Kafka acknowledges a commit before it can be read.
+        job.wait_for("the last output", lambda: sink.count() >= sessions)
         job.wait_for("a consumer group without lag", lambda: not topics.has_lag(lines))
         job.stop(job.running)
         if broker.is_cluster and any("input_stopped" in each.log.read_text()
