@@ -62,8 +62,8 @@ public final class Counts implements Processor<Bytes, byte[], Bytes, byte[]> {
     }
 
     /**
-     * Answers each line of the input with a status. The line "stop" ends the job, and "start" begins
-     * one. It is followed by BROKER INPUT JOB memory|rocksdb key|serial INTERVAL_MS FOLDER
+     * Answers each line of the input with a status. The line "stop" ends the job, and "start"
+     * begins one. It is followed by BROKER INPUT JOB memory|rocksdb key|serial INTERVAL_MS FOLDER
      * PARTITIONS and settings as NAME=VALUE, with a tab before each.
      */
     public static void main(String[] unused) throws IOException {
@@ -98,7 +98,8 @@ public final class Counts implements Processor<Bytes, byte[], Bytes, byte[]> {
                         ? Stores.persistentKeyValueStore(STORE)
                         : Stores.inMemoryKeyValueStore(STORE);
         Topology topology =
-                topology(arguments[1], arguments[2] + "-rows", store, arguments[4].equals("serial"));
+                topology(
+                        arguments[1], arguments[2] + "-rows", store, arguments[4].equals("serial"));
         KafkaStreams streams = new KafkaStreams(topology, settings);
         streams.start();
         return streams;
