@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // Our side of job.hpp. It does what streams/Counts.java does.
 //
-//   worker BROKER INPUT JOB memory|rocksdb key|serial INTERVAL_MS FOLDER NAME ADDRESS SEED MIN_MEMBERS
+//   worker BROKER INPUT JOB memory|rocksdb key|serial INTERVAL_MS
+//          FOLDER NAME ADDRESS SEED MIN_MEMBERS
 #include "format.hpp"
 
 #include <extras/consumer.hpp>
