@@ -72,7 +72,8 @@ void answer_driver(const extras::shared_checkpointer<>& checkpoints) {
         {.settings = {{"queued.min.messages", "10000"},
                       {"fetch.min.bytes", "262144"},
                       {"fetch.wait.max.ms", std::to_string(interval.count() / 20)}},
-         .read_ahead = 4U << 20U});
+         .read_ahead = 4U << 20U,
+         .reads_headers = false});
     extras::kafka_consumer_group lag(broker, input, job);
 
     const auto on_record = [&](const extras::consumer_record& record) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../containers/bindings.hpp"
 #include "../../stream/live_source.hpp"
 #include "../../stream/message.hpp"
 #include "../../stream/source.hpp"
@@ -20,6 +21,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -38,7 +40,11 @@ struct kafka_source_options {
     std::function<void(rd_kafka_conf_t*)> configure = {};
     /// Bytes of messages that are fetched before they are polled, for all partitions together.
     std::size_t read_ahead = 32U << 20U;
+    /// If false, a kafka_source drops the headers of messages, so dead letters lack them too. That
+    /// saves CPU time: librdkafka allocates a buffer to parse them, even if there are none.
+    bool reads_headers = true;
 };
+using containers::get;
 
 /// A topic of Kafka as the input of a job. It joins no consumer group and commits nothing.
 ///
@@ -64,7 +70,8 @@ public:
           client_(std::make_unique<detail::kafka_client>(brokers, std::move(topic),
                                                          options.settings, options.configure)),
           watch_(std::make_unique<detail::kafka_watch>(*client_, options.patience)),
-          fetcher_(std::make_unique<detail::kafka_fetcher>(*client_, *watch_, options.read_ahead)) {
+          fetcher_(std::make_unique<detail::kafka_fetcher>(*client_, *watch_, options.read_ahead,
+                                                           options.reads_headers)) {
         add_readers();
     }
     kafka_source(kafka_source&&) = default;
@@ -175,3 +182,11 @@ struct detail::source_wakeup<kafka_source> {
 static_assert(stream::source<kafka_source> && stream::live_source<kafka_source>);
 
 } // namespace joinery::extras
+
+template <>
+struct std::tuple_size<joinery::extras::kafka_source_options>
+    : joinery::containers::bindings<&joinery::extras::kafka_source_options::complete,
+                                    &joinery::extras::kafka_source_options::patience,
+                                    &joinery::extras::kafka_source_options::settings,
+                                    &joinery::extras::kafka_source_options::configure,
+                                    &joinery::extras::kafka_source_options::read_ahead> {};

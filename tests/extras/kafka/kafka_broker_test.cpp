@@ -269,6 +269,27 @@ TEST_CASE("Kafka: after refresh() added partitions are read, with key, time and 
     CHECK_FALSE(source.poll_warning(0));
 }
 
+TEST_CASE("Kafka: without reads_headers a message loses only its headers") {
+    if (!extras_test::has_kafka()) return;
+    kafka_producer producer(broker().address());
+    producer.make("headers", {{"retention.ms", "-1"}});
+    producer.send("headers", 0, "value", "key", 1234, "name");
+    producer.flush();
+    CHECK(values_in("headers").size() == 1);
+
+    extras::kafka_source source(broker().address(), "headers",
+                                {.patience = 60s, .reads_headers = false});
+    std::optional<stream::message> found;
+    REQUIRE(eventually([&] { return (found = source.poll_message(0)).has_value(); }));
+    CHECK(spelled(*found) == "key=value");
+    CHECK((found->timestamp == stream::timestamp(1234ms)));
+    CHECK(found->problem.empty());
+
+    const auto [complete, patience, settings, configure, read_ahead] =
+        extras::kafka_source_options();
+    CHECK(read_ahead == 32U << 20U);
+}
+
 TEST_CASE("Kafka: added partitions and a broker that stops answering are warned of") {
     if (!extras_test::has_kafka()) return;
     kafka_producer producer(broker().address());

@@ -100,6 +100,9 @@ public:
     /// Whether fetches name the topic by its id, so that none can read a recreated topic before the
     /// client has asked for metadata. That needs librdkafka 2.5.
     bool fetches_by_id() const { return fetches_by_id_; }
+    /// An estimate of whether the client is parsing a fetch. It is done once it sends a request.
+    /// With a full queue it sends none, so the answer's size also sets a deadline.
+    bool is_parsing() const { return std::chrono::steady_clock::now() < parsing_end_.load(); }
 
     std::string describe(const std::string& why) const {
         return prefix() + handle_->without_secrets(why);
@@ -169,6 +172,9 @@ private:
     static constexpr std::int16_t metadata = 3;
     static constexpr std::int16_t api_versions = 18; ///< the first request of each connection
 
+    static constexpr std::chrono::nanoseconds parsing_time_per_byte{10}; ///< of small messages
+    static constexpr std::size_t max_parsed_bytes = 1'000'000;           ///< that the estimate counts
+
     std::string prefix() const { return "cannot read the topic " + name_ + ": "; }
 
     // The fetching client asks, since its isolation level stops at an open transaction.
@@ -234,6 +240,7 @@ private:
                                           std::size_t, void* self) {
         constexpr std::int16_t first_version_with_id = 13;
         auto& client = *static_cast<kafka_client*>(self);
+        client.parsing_end_ = std::chrono::steady_clock::time_point();
         if (request == metadata) client.count_outage();
         if (request != fetch) return RD_KAFKA_RESP_ERR_NO_ERROR;
         client.fetches_by_id_ = version >= first_version_with_id;
@@ -253,7 +260,10 @@ private:
         if (is_slow) ++client.slow_answers_;
         if (request == api_versions || request == metadata) client.count_outage();
         if (request == fetch) {
-            last_fetch_answer() = std::chrono::steady_clock::now();
+            const auto now = std::chrono::steady_clock::now();
+            const auto bytes = static_cast<std::int64_t>((std::min)(size, max_parsed_bytes));
+            last_fetch_answer() = now;
+            client.parsing_end_ = now + bytes * parsing_time_per_byte;
             client.is_slow_ = is_slow;
         }
         return RD_KAFKA_RESP_ERR_NO_ERROR;
@@ -264,6 +274,7 @@ private:
     std::atomic<std::uint64_t> slow_answers_ = 0;
     std::atomic<bool> is_slow_ = false;
     std::atomic<bool> fetches_by_id_ = false;
+    std::atomic<std::chrono::steady_clock::time_point> parsing_end_{};
     std::unique_ptr<kafka_handle> handle_;
     std::unique_ptr<kafka_handle> probe_;
     std::unique_ptr<kafka_handle> checker_;

@@ -31,13 +31,15 @@ struct kafka_entry {
     std::string_view key;
     std::string_view value; ///< of an error, its text
 
-    static void pack(const rd_kafka_message_t& given, std::string& to) {
+    static void pack(const rd_kafka_message_t& given, std::string& to, bool with_headers = true) {
         fixed_part made{static_cast<std::uint64_t>(given.offset), -1, given.err};
         if (given.err != RD_KAFKA_RESP_ERR_NO_ERROR)
             return append(to, made, {}, rd_kafka_message_errstr(&given));
         made.time = rd_kafka_message_timestamp(&given, nullptr);
         rd_kafka_headers_t* headers = nullptr;
-        if (const auto error = rd_kafka_message_headers(&given, &headers))
+        const auto error =
+            with_headers ? rd_kafka_message_headers(&given, &headers) : RD_KAFKA_RESP_ERR__NOENT;
+        if (error != RD_KAFKA_RESP_ERR_NO_ERROR)
             made.headers = error == RD_KAFKA_RESP_ERR__NOENT ? 0 : unreadable;
         else
             made.headers = static_cast<std::int32_t>(rd_kafka_header_cnt(headers));

@@ -39,10 +39,12 @@ public:
         bool is_suspect = false; ///< it follows an outage or a pause
     };
 
-    kafka_fetcher(const kafka_client& client, kafka_watch& watch, std::size_t budget)
+    kafka_fetcher(const kafka_client& client, kafka_watch& watch, std::size_t budget,
+                  bool reads_headers)
         : client_(client),
           watch_(watch),
           budget_(budget),
+          reads_headers_(reads_headers),
           queue_(rd_kafka_queue_new(client.handle().get())) {
         thread_.start([this] { run(); });
     }
@@ -97,10 +99,8 @@ private:
     static constexpr std::chrono::milliseconds pause{100};
     /// The thread wakes this often, so that it can tell when the process was stopped.
     static constexpr std::chrono::milliseconds heartbeat{10};
-    /// The client queues a fetch's partitions one by one. To free the first one's messages while it
-    /// allocates the others' makes both threads contend for the allocator, so this one waits.
-    static constexpr int large_batch = 32;
-    static constexpr std::chrono::milliseconds parsing_time{1};
+    static constexpr std::uint64_t messages_per_yield = 64;
+    static constexpr std::chrono::microseconds yield_period{500};
     /// A check would take as long as a slow fetch, so a busy machine must not cause one for each.
     static constexpr std::chrono::milliseconds max_pause_if_slow{500};
 
@@ -150,7 +150,6 @@ private:
                 wake_readers();
             has_backlog_ = count > 1000 || received_ > 16 * chunk_size;
             if (has_backlog_ || has_changed) client_.resume_fetching(started_);
-            if (!has_backlog_ && count >= large_batch) std::this_thread::sleep_for(parsing_time);
         }
     }
 
@@ -207,8 +206,14 @@ private:
         if (is_error(message.err) || message.partition != chunk_of_ || chunk_.size() >= chunk_size)
             end_chunk();
         chunk_of_ = message.partition;
-        kafka_entry::pack(message, chunk_);
+        kafka_entry::pack(message, chunk_, reads_headers_);
         if (is_error(message.err)) end_chunk();
+        if (++messages_ % messages_per_yield == 0) yield_to_parser();
+    }
+    // The client's thread allocates each message, and this one frees it. If they do so at the same
+    // time, contention in glibc's allocator doubles the CPU time of both.
+    void yield_to_parser() const {
+        while (client_.is_parsing()) std::this_thread::sleep_for(yield_period);
     }
     void end_chunk() {
         if (chunk_.empty()) return;
@@ -241,11 +246,13 @@ private:
     const kafka_client& client_;
     kafka_watch& watch_;
     std::size_t budget_;
+    bool reads_headers_;
     kafka_owned<rd_kafka_queue_t, rd_kafka_queue_destroy> queue_;
     std::vector<std::int32_t> started_;
     std::string chunk_;
     std::int32_t chunk_of_ = 0;
     std::size_t received_ = 0; ///< bytes of this round
+    std::uint64_t messages_ = 0;
     std::chrono::steady_clock::time_point last_round_ = std::chrono::steady_clock::now();
     std::atomic<bool> has_backlog_ = false;
     // The lock of thread_ guards all that follows.
