@@ -315,10 +315,12 @@ TEST_CASE("an integer widens from 16 bits on, but not in a vector, an array or a
               .at(1)
               .contains(300));
     CHECK_THROWS_WITH(read_as<narrow>(wide{1} << 16U), Contains("cannot read"));
+    CHECK_THROWS_WITH(read_as<box<narrow>>(box<wide>{1U << 16U}), Contains("a wider type"));
 
     CHECK(refusal_after<box<wide>>(box<std::uint8_t>{7}) ==
           Contains("the field \"content\" is stored with another type"));
     CHECK(refusal_after<int>(narrow{7}) == Contains("values of another type"));
+    CHECK(refusal_after<box<std::int64_t>>(box<narrow>{7}) == Contains("signedness"));
     CHECK(refusal_after<std::vector<wide>>(std::vector<narrow>{7}) == Contains("may widen only"));
     CHECK(refusal_after<std::array<wide, 1>>(std::array<narrow, 1>{7}) == Contains("may widen"));
 }

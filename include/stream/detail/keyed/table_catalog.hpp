@@ -79,6 +79,7 @@ public:
                                    const wire::error& error) const {
         std::string what = std::string("a value that this program cannot read: ") +
                            wire::decode_error(error).what();
+        if (error.code == wire::errc::bad_value) what += ", so it may be stored with a wider type";
         if (error.code == wire::errc::unknown_field)
             what += unknown_field_name(group, value.substr(0, error.offset)) +
                     "; a struct in a container keeps unknown fields only in a member of the type "
@@ -88,7 +89,8 @@ public:
 
 private:
     static constexpr const char* widening_rule =
-        "an integer may widen only from 16 bits on, and not as an element of a vector or array";
+        "an integer may widen only from 16 bits on and outside a vector or array, and must keep "
+        "its signedness";
 
     std::optional<std::string_view> find(const group_state& group, reserved_table table) const {
         return core_.guarded([&] { return group.find(key_about(id_, table)); });
