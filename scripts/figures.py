@@ -196,6 +196,7 @@ def beside_streams(row: str) -> Line:
     return each(row + ", {}", ("Joinery", "Kafka Streams", "ours over theirs"))
 
 
+KEYED_JOBS = ("a join's buffer", "a queue", "sessions with timers", "deduplication")
 KEYED_STATE: Tables = {
     "whole groups": each("whole groups, 1 % of the {}: written over changed", ("groups", "keys")),
     "bytes written over bytes changed": by_share(
@@ -213,6 +214,11 @@ KEYED_STATE: Tables = {
         "{} uniform: update rate in memory, over a bare map",
         "{} uniform: update rate on RocksDB, over bare calls",
     ),
+    "a record's CPU time in a run": each("{} in memory: a run ten times as long", KEYED_JOBS),
+    "those jobs on RocksDB": each("{} on RocksDB: a run ten times as long", KEYED_JOBS),
+    "resident growth at": each(
+        "growth at is_full() over the bound: {}", ("after a large value", "sets")
+    ),
     "the pause for whole": ["the pause for whole groups"],
     "with 1 % changed": ["bytes written, over Flink's incremental checkpoints"],
     "those bytes over": ["bytes written, over Flink's changelog"],
@@ -226,7 +232,8 @@ KEYED_STATE: Tables = {
     "that peak on RocksDB": beside_streams(ON_ROCKSDB + "peak memory"),
     "from a kill to output": beside_streams("a million keys: kill to output"),
     "records a CPU second of workers": beside_streams(BACKLOG + CPU_RATE),
-    "the same at a steady": beside_streams(STEADY + CPU_RATE),
+    "that rate on RocksDB": beside_streams("a backlog on RocksDB: " + CPU_RATE),
+    "in memory at a steady": beside_streams(STEADY + CPU_RATE),
     "p99 from a record": beside_streams(STEADY + DELAY),
     "that delay with 128": beside_streams(WIDE + DELAY),
     "the same if rows have": beside_streams("rows under other keys: " + DELAY),
