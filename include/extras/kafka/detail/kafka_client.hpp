@@ -172,8 +172,9 @@ private:
     static constexpr std::int16_t metadata = 3;
     static constexpr std::int16_t api_versions = 18; ///< the first request of each connection
 
-    static constexpr std::chrono::nanoseconds parsing_time_per_byte{10}; ///< of small messages
-    static constexpr std::size_t max_parsed_bytes = 1'000'000;           ///< that the estimate counts
+    // For is_parsing(): the time for a byte of small messages, and the most bytes that count.
+    static constexpr std::chrono::nanoseconds parsing_time_per_byte{10};
+    static constexpr std::size_t max_parsed_bytes = 1'000'000;
 
     std::string prefix() const { return "cannot read the topic " + name_ + ": "; }
 
