@@ -2,8 +2,8 @@
 #pragma once
 
 #include "../stream/keyed_state.hpp"
+#include "consumer_base.hpp"
 #include "consumer_options.hpp"
-#include "detail/runtime/consumer/consumer_loop.hpp"
 #include "detail/runtime/status/consumer_metrics.hpp"
 #include "detail/system/wakeup.hpp"
 #include "host.hpp"
@@ -39,63 +39,31 @@ namespace joinery::extras {
 ///
 /// Handlers run inside step(), and only they may use the tables and the outbox. One thread at a
 /// time calls it. The host, the state, the outbox and the sources must outlive it.
+/// consumer_base has the calls that define a job, and says what `Totals` is.
 ///
 /// State      a checkpointer, and a loop without I/O.
 /// Invariant  a group's inputs are merged by event time, and its timers follow their least
 ///            watermark.
 /// Source     docs/guides/consumer.md
-template <class Row>
-class consumer {
+template <class Row, class Totals = std::monostate>
+class consumer : public consumer_base<Totals> {
 public:
-    using checkpointer = shared_checkpointer<>;
+    using checkpointer = shared_checkpointer<typename consumer_base<Totals>::summary>;
 
     /// Throws std::invalid_argument for an option out of range.
     consumer(host& machine, stream::keyed_state& state, threaded_outbox<Row>& output,
              const consumer_options& options = {})
-        : host_(machine),
-          state_(state),
-          loop_(
+        : consumer_base<Totals>(
               state, output, options,
               [&machine](auto level, auto event, auto text) {
                   machine.log(level, event, std::move(text));
               },
-              [] { return clock::now(); }) {}
+              [] { return clock::now(); }),
+          host_(machine),
+          state_(state),
+          output_(output) {}
     consumer(const consumer&) = delete;
     consumer& operator=(const consumer&) = delete;
-
-    // These come before start().
-
-    /// Adds a topic: a stream::live_source, such as kafka_source or logs, or a pushed_source. Its
-    /// name is stored with the offsets. Of records with equal times, an earlier topic's comes
-    /// first. If on_record throws stream::bad_field, the record becomes a dead letter; changes made
-    /// before stay.
-    template <class Source>
-    void read(std::string name, Source& source,
-              std::function<void(const consumer_record&)> on_record, topic_options options = {}) {
-        loop_.read(std::move(name), source, std::move(on_record), std::move(options));
-        if (!detail::source_wakeup<Source>::connect(source, wakeup_)) must_poll_ = true;
-    }
-    /// Calls f(group, time, key) for each timer that the group's watermark reaches. At the end that
-    /// is end_of_time, and a periodic timer must then not set itself again.
-    template <class Key, std::invocable<std::uint32_t, stream::timestamp, const Key&> F>
-    void on_timer(stream::timer_table<Key> timers, F f) {
-        loop_.add_timers(timers, [=](std::uint32_t group, stream::timestamp now) mutable {
-            timers.fire_next(group, now, std::bind_front(std::ref(f), group));
-        });
-    }
-    /// Erases each entry whose deadline the watermark reaches, and calls f(group, deadline, key,
-    /// value).
-    template <class Key, class Value,
-              std::invocable<std::uint32_t, stream::timestamp, const Key&, const Value&> F>
-    void expire(stream::expiring_table<Key, Value> table, F f) {
-        loop_.add_timers(table, [=](std::uint32_t group, stream::timestamp now) mutable {
-            table.expire_next(group, now, std::bind_front(std::ref(f), group));
-        });
-    }
-    template <class Key, class Value>
-    void expire(stream::expiring_table<Key, Value> table) {
-        expire(table, [](std::uint32_t, stream::timestamp, const Key&, const Value&) {});
-    }
 
     /// Joins the job; the arguments are those of shared_checkpointer. It sets has_journals and
     /// tied_inputs. Throws stream::source_failure if a topic has no partition yet.
@@ -104,9 +72,11 @@ public:
     void start(Open open, stream::checkpointer_options options) {
         options = loop_.fit(std::move(options));
         loop_.reject_records(records_to_reject());
-        loop_.start(checkpoints_.emplace(host_, std::move(open), std::move(options)));
+        is_loading_ = !loop_.may_join();
+        checkpoints_.reset(new checkpointer(host_, open, std::move(options), is_loading_));
+        this->attach(*checkpoints_);
         checkpoints_->thread_->set_wakeup(wakeup_);
-        loop_.on_answer([wakeup = wakeup_] { wakeup->notify(); });
+        output_.on_answer([wakeup = wakeup_] { wakeup->notify(); });
         host_.add_metrics([metrics = metrics_] { return metrics->text(); });
     }
 
@@ -115,11 +85,12 @@ public:
     /// Throws std::runtime_error if the worker does not fit the job. After any exception, which
     /// also comes from a handler or the sink, the epoch is discarded, and further steps recover.
     bool step(std::chrono::duration<double> timeout = {}) try {
-        loop::require(checkpoints_.has_value(), "step comes after start");
+        loop::require(checkpoints_ != nullptr, "step comes after start");
         warn_of_writes();
         for (const auto began = clock::now(); !loop_.has_exited();) {
             wakeup_->reset();
-            const bool has_worked = loop_.turn(wall_time());
+            const bool has_worked = this->run_turn(wall_time());
+            if (is_loading_ && loop_.may_join()) join();
             const clock::time_point now = clock::now();
             if (now >= next_report_) report(now);
             const seconds left = timeout - (now - began);
@@ -127,6 +98,7 @@ public:
             if (!must_drain && (has_worked || left.count() <= 0)) break;
             if (!has_worked) wait(must_drain ? loop::poll_period : left);
         }
+        if (loop_.has_exited()) this->close_queries();
         writes_ = writes_to(state_);
         return !loop_.has_exited();
     } catch (const std::exception& failed) {
@@ -137,24 +109,16 @@ public:
         throw;
     }
 
-    // For handlers.
-    /// No record before this time is expected. It is end_of_time once the group's inputs have
-    /// ended.
-    stream::timestamp watermark(std::uint32_t group) const { return loop_.watermark(group); }
-    /// Makes the record that is being handled a dead letter.
-    void reject(const consumer_record& record, std::string why) {
-        loop_.reject(record, std::move(why));
-    }
-
-    /// Why inputs of this worker have stopped. Each holds up its key group, and is retried.
-    std::vector<std::string> problems() const { return loop_.stopped_inputs(); }
     /// For status() and stop(). Precondition: start() was called.
-    checkpointer& checkpoints() { return checkpoints_.value(); }
+    checkpointer& checkpoints() {
+        if (checkpoints_ == nullptr) throw std::bad_optional_access();
+        return *checkpoints_;
+    }
 
 private:
     using clock = std::chrono::steady_clock;
     using seconds = std::chrono::duration<double>;
-    using loop = detail::consumer_loop<checkpointer, threaded_outbox<Row>>;
+    using loop = detail::consumer_loop;
     static constexpr std::chrono::milliseconds report_period{250};
     /// For what only time brings, such as a retry.
     static constexpr seconds longest_sleep{0.05};
@@ -173,10 +137,14 @@ private:
         return std::chrono::floor<std::chrono::milliseconds>(std::chrono::system_clock::now());
     }
 
+    void join() {
+        is_loading_ = false;
+        checkpoints_->thread_->resume();
+    }
     // After a brief sleep it polls once, so that a stream of small fetches costs few wakeups.
     void wait(seconds most) {
-        if (std::exchange(has_slept_briefly_, false) || must_poll_ || !loop_.is_idle()) {
-            loop_.handle(checkpoints_->poll((std::min)(most, loop::poll_period)));
+        if (std::exchange(has_slept_briefly_, false) || this->must_poll() || !loop_.is_idle()) {
+            loop_.await_event((std::min)(most, loop::poll_period));
             return;
         }
         const clock::time_point began = clock::now();
@@ -204,13 +172,13 @@ private:
 
     host& host_;
     stream::keyed_state& state_;
-    loop loop_;
+    threaded_outbox<Row>& output_;
+    loop& loop_ = this->inner_loop();
+    bool is_loading_ = false; ///< the topics that every worker reads, before it joins
     std::uint64_t writes_ = writes_to(state_); ///< to its tables, at the end of the last step
     bool has_warned_of_writes_ = false;
 
-    /// The sources and the outbox keep it, and outlive the consumer.
-    std::shared_ptr<detail::wakeup> wakeup_ = std::make_shared<detail::wakeup>();
-    bool must_poll_ = false; ///< a source does not notify it
+    std::shared_ptr<detail::wakeup> wakeup_ = this->loop_wakeup();
     bool has_slept_briefly_ = false;
 
     clock::time_point next_report_;
@@ -218,7 +186,7 @@ private:
     /// The host keeps it, and outlives the consumer.
     std::shared_ptr<detail::consumer_metrics> metrics_ =
         std::make_shared<detail::consumer_metrics>(host_.identity().name);
-    std::optional<checkpointer> checkpoints_;
+    std::unique_ptr<checkpointer> checkpoints_;
 };
 
 } // namespace joinery::extras

@@ -22,7 +22,7 @@
 
 namespace joinery::extras {
 
-template <class Row>
+template <class Row, class Totals>
 class consumer;
 
 /// A stream::checkpointer that is ready to run. Any thread may call any member function.
@@ -59,11 +59,7 @@ public:
     /// Precondition: the host has not run, and outlives this object.
     template <std::invocable Open>
     shared_checkpointer(host& machine, Open open, stream::checkpointer_options options)
-        : thread_(detail::checkpointer_thread::make(machine, options.has_journals,
-                                                    [&] { return connect(open); })),
-          core_(machine.identity(), thread_->fitted(std::move(options))) {
-        thread_->run(port_);
-    }
+        : shared_checkpointer(machine, std::move(open), std::move(options), false) {}
     /// Leaves at once: before `stopped` or `finished`, the others recover as after a crash. A
     /// request that takes another second is left to its thread, so a connection must own all that
     /// it uses. Precondition: it is not called by a callback.
@@ -151,12 +147,22 @@ public:
     }
     void stop() {
         thread_->post([this] { core_.stop(); });
+        thread_->resume();
     }
     stream::checkpointer_status status() const { return thread_->job_status(); }
 
 private:
-    template <class Row>
+    template <class Row, class Totals>
     friend class consumer;
+
+    template <class Open>
+    shared_checkpointer(host& machine, Open&& open, stream::checkpointer_options options,
+                        bool is_suspended)
+        : thread_(detail::checkpointer_thread::make(machine, options.has_journals,
+                                                    [&] { return connect(open); })),
+          core_(machine.identity(), thread_->fitted(std::move(options))) {
+        thread_->run(port_, is_suspended);
+    }
 
     void show_problems(std::vector<detail::processor_problem> problems) {
         thread_->post([this, all = std::move(problems)] { core_.processor_problems = all; });

@@ -29,12 +29,12 @@
 
 namespace joinery::extras {
 
-template <class Row>
+template <class Row, class Totals>
 class consumer;
 
 namespace detail {
-template <class Checkpointer, class Outbox>
-class consumer_loop;
+template <class Outbox>
+class outbox_ref;
 }
 
 struct threaded_outbox_options {
@@ -139,8 +139,9 @@ public:
     }
 
 private:
-    template <class Checkpointer, class Outbox>
-    friend class detail::consumer_loop;
+    template <class, class>
+    friend class consumer;
+    friend detail::outbox_ref<threaded_outbox>;
     using milliseconds = std::chrono::milliseconds;
 
     /// The sink's threads call `wake` once they have queued answers. Set it before the first step.

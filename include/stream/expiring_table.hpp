@@ -75,6 +75,9 @@ public:
     }
 
 private:
+    template <class>
+    friend struct detail::keyed::committed_reads;
+
     detail::keyed::expiry_timers<Key, Value> with_timers(std::uint32_t group) const {
         return {*layer_, *timers_.layer_, group};
     }

@@ -47,6 +47,9 @@ public:
     }
 
 protected:
+    template <class>
+    friend struct detail::keyed::committed_reads;
+
     layer* layer_;
 };
 

@@ -68,6 +68,13 @@ public:
         });
         visit_changes_before(to);
     }
+    // The same without the layers.
+    std::optional<std::string_view> find_committed(std::string_view key) const {
+        return store_.get(id_, key);
+    }
+    void scan_committed(std::string_view from, std::string_view to, visitor visit) const {
+        store_.scan(id_, from, to, visit);
+    }
     /// How many tombstones of layers all scans have stepped over.
     std::uint64_t passed_tombstones() const { return passed_tombstones_; }
 

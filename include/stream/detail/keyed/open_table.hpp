@@ -24,6 +24,9 @@
 
 namespace joinery::stream::detail::keyed {
 
+template <class Table>
+struct committed_reads;
+
 /// A table's entries that have changed since the last seal, as typed values, over the sealed ones.
 ///
 /// Invariant  a key has a cell, or hides a sealed entry as erased, or neither. In an ordered table
@@ -33,6 +36,9 @@ namespace joinery::stream::detail::keyed {
 template <class Key, class Value, bool IsOrdered>
 class open_table final : public open_layer {
 public:
+    using key_type = Key;
+    using value_type = Value;
+
     /// For a user that visits a group's keys a few at a time. It lasts until the next restore.
     struct rotation {
         std::string position;
@@ -134,6 +140,31 @@ public:
         return has_changed ? std::optional(*changed) : std::nullopt;
     }
     rotation& rotation_of(std::uint32_t group) { return slot_of(group).visits; }
+
+    // These two see no change since the last commit.
+    std::optional<Value> find_committed(std::uint32_t group, const std::string& key) {
+        const slot& entries = slot_of(group);
+        const auto bytes = core_.guarded([&] { return entries.group.find_committed(key); });
+        if (!bytes) return std::nullopt;
+        return decoded(entries, key, *bytes).value;
+    }
+    std::vector<std::pair<Key, Value>> scan_committed(std::uint32_t group, std::string_view from,
+                                                      std::string_view to, std::size_t limit) {
+        const slot& entries = slot_of(group);
+        // Decoding may call the store, which a visitor must not.
+        std::vector<std::pair<std::string, std::string>> found;
+        const auto collect = [&](const record& each) {
+            found.emplace_back(each.key, each.value);
+            return found.size() < limit;
+        };
+        if (limit != 0 && from < to)
+            core_.guarded([&] { entries.group.scan_committed(from, to, collect); });
+        std::vector<std::pair<Key, Value>> result;
+        result.reserve(found.size());
+        for (const auto& [key, bytes] : found)
+            result.emplace_back(decode(key), decoded(entries, key, bytes).value);
+        return result;
+    }
 
     void check_type(std::uint32_t group) override { slot_of(group); }
     void seal(std::uint32_t group, change_list& into) override {

@@ -50,6 +50,7 @@ public:
     bool is_restored() const { return phase_ == phase::running; }
     bool is_full() const { return open_memory + layer_memory_ > max_pending_bytes_; }
     std::uint64_t open_epoch() const { return sealed_ + 1; }
+    std::uint64_t committed_epoch() const { return committed_; }
     bool has(std::uint32_t id) const { return id < by_id_.size() && by_id_[id] != nullptr; }
     const std::vector<group_state*>& groups() const { return groups_; }
 

@@ -21,7 +21,11 @@ enum class reserved_table : std::uint8_t {
     row_types,
     layouts,
     row_layouts,
-    drops
+    drops,
+    open_windows,
+    merged_windows,
+    window_marks,
+    totals
 };
 
 /// The first byte of a table's keys.

@@ -3,7 +3,7 @@
 
 #include "oracle.hpp"
 
-#include <extras/detail/runtime/consumer/consumer_loop.hpp>
+#include <extras/consumer_base.hpp>
 #include <stream/checkpointer.hpp>
 #include <stream/outbox.hpp>
 
@@ -29,6 +29,20 @@ public:
     virtual extras::detail::consumer_status status() const = 0;
 };
 
+/// A consumer whose turns the simulation gives.
+class simulated_consumer : public extras::consumer_base<> {
+public:
+    template <class Outbox>
+    simulated_consumer(stream::keyed_state& state, Outbox& output,
+                       const extras::consumer_options& options,
+                       const extras::detail::consumer_logger& log,
+                       std::function<std::chrono::steady_clock::time_point()> read_clock)
+        : consumer_base(state, output, options, log, std::move(read_clock)) {}
+
+    using consumer_base::attach;
+    using consumer_base::inner_loop;
+};
+
 template <class Row>
 class program final : public worker {
     using outbox = stream::outbox<Row>;
@@ -40,17 +54,16 @@ class program final : public worker {
 public:
     program(stage& on, job& its, sink_link& link) : on_(on), job_(its), link_(link) {
         const auto on_profile = [this](const record& each) { this->on_profile(each); };
-        loop_.read("profiles", sources_[profiles], on_profile,
-                   {.is_table = its.has_table,
-                    .confirms_end = its.confirms_end,
-                    .on_tombstone = on_profile});
-        loop_.read("clicks", sources_[clicks], [this](const record& each) { on_click(each); }, {});
+        consumer_.read("profiles", sources_[profiles], on_profile,
+                       {.is_table = its.has_table,
+                        .confirms_end = its.confirms_end,
+                        .on_tombstone = on_profile});
+        consumer_.read("clicks", sources_[clicks], [this](const record& each) { on_click(each); },
+                       {});
         if constexpr (std::same_as<Row, newer_row>)
-            loop_.read("audit", sources_[audit], [this](const record& each) { on_audit(each); },
-                       {.starts_at = extras::topic_start::end, .is_table = true});
-        loop_.add_timers(timers_, [this](std::uint32_t group, stream::timestamp now) {
-            timers_.fire_next(group, now, std::bind_front(&program::on_timer, this, group));
-        });
+            consumer_.read("audit", sources_[audit], [this](const record& each) { on_audit(each); },
+                           {.starts_at = extras::topic_start::end, .is_table = true});
+        consumer_.on_timer(timers_, std::bind_front(&program::on_timer, this));
     }
 
     stream::checkpointer_options fit(stream::checkpointer_options options) override {
@@ -58,7 +71,7 @@ public:
     }
     millis step(checkpointer& checkpoints) override {
         busy_ = 0ms;
-        loop_.start(checkpoints); // the network moves it when a node is added
+        consumer_.attach(checkpoints); // the network moves it when a node is added
         for (const auto& [asked, key] : std::exchange(answers_, {})) {
             if (key)
                 output_.answered(asked, *key);
@@ -158,10 +171,11 @@ private:
         state_.table<std::string, std::pair<std::uint64_t, std::int64_t>>(2);
     stream::timer_table<std::string> timers_ = state_.timers<std::string>(3);
     outbox output_{state_, {.max_undelivered_bytes = 16U << 10U}};
-    extras::detail::consumer_loop<checkpointer, outbox> loop_{
+    simulated_consumer consumer_{
         state_, output_, job_.timing,
         [this](auto, const char* event, const std::string& text) { log(event, text); },
         [this] { return std::chrono::steady_clock::time_point(1h + on_.now() + busy_); }};
+    extras::detail::consumer_loop& loop_ = consumer_.inner_loop();
     std::vector<std::pair<typename outbox::step, std::optional<stream::sink_key>>> answers_;
 };
 

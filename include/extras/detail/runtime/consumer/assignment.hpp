@@ -23,6 +23,8 @@ namespace joinery::extras::detail {
 /// The inputs that a consumer reads in one generation, by key group.
 class assignment {
 public:
+    static constexpr std::chrono::microseconds max_turn{5'000};
+
     /// Precondition: the keyed state is restored.
     assignment(consumer_context& shared, std::deque<consumer_topic>& topics,
                const consumer_restore& from)
@@ -42,6 +44,7 @@ public:
         return all;
     }
     const input_group& group(std::uint32_t id) const { return groups_.at(id); }
+    const std::map<std::uint32_t, input_group>& groups() const { return groups_; }
     bool has_ended() const {
         return std::ranges::all_of(groups_,
                                    [](const auto& each) { return each.second.has_ended(); });
@@ -81,6 +84,7 @@ public:
             for (consumer_input& input : group.inputs) input.release();
     }
 
+    bool is_time_up() const { return context_.read_clock() >= context_.now + max_turn; }
     /// Gives the groups a turn, for a few milliseconds. Returns the number of records and timers.
     std::size_t advance(bool must_drain) {
         if (context_.now >= next_maintenance_) {
@@ -95,7 +99,9 @@ public:
             last_turn_ = next->first;
             const std::size_t count = give_turn(next->second, must_drain);
             done += count;
-            if (count != 0 && is_time_up()) break;
+            if (count == 0) continue;
+            context_.answer_queries();
+            if (is_time_up()) break;
         }
         return done;
     }
@@ -125,7 +131,6 @@ public:
 
 private:
     static constexpr std::size_t records_in_turn = 256, records_in_slice = 8;
-    static constexpr std::chrono::milliseconds max_turn{5};
 
     void add_inputs(consumer_topic& topic, const consumer_restore& from) {
         partition_groups inputs;
@@ -152,13 +157,13 @@ private:
         topic.source->assign(positions);
     }
 
-    bool is_time_up() const { return context_.read_clock() >= context_.now + max_turn; }
     // Slow handlers must not hold up a barrier, and fast ones cannot afford the clock each time.
     // So it is read after slices of 1, 1, 2, 4 and then 8 records.
     std::size_t give_turn(input_group& group, bool must_drain) const {
         for (std::size_t done = 0;;) {
             const std::size_t slice = std::clamp<std::size_t>(done, 1, records_in_slice);
-            const std::size_t count = group.advance(slice, must_drain);
+            std::size_t count = context_.clock_timers.empty() ? 0 : group.fire_clock_timers(slice);
+            count += group.advance(slice, must_drain);
             done += count;
             if (count < slice || done >= records_in_turn || is_time_up()) return done;
         }

@@ -5,6 +5,7 @@
 #include "../../../../stream/keyed_state.hpp"
 #include "../../../consumer_options.hpp"
 #include "../../../log_record.hpp"
+#include "consumer_loop.hpp"
 #include "consumer_status.hpp"
 #include "record_list.hpp"
 #include "source_port.hpp"
@@ -47,27 +48,24 @@ struct consumer_topic {
     }
 };
 
-/// A table of timers or deadlines, with the handler for them.
-struct consumer_timers {
-    std::function<std::optional<stream::timestamp>(std::uint32_t group, stream::timestamp now)>
-        next_due;
-    std::function<void(std::uint32_t group, stream::timestamp now)> fire_next;
-};
-
-/// A call of a handler: for a record, or for a timer if `input` is empty.
+/// A call of a handler: for a record, or if `input` is empty for the subject or a timer.
 struct handler_call {
     std::uint32_t group = 0;
     std::string input = {};
     std::uint64_t offset = 0;
     stream::timestamp time = {};
     std::string place = {}; ///< in a file
+    bool is_by_clock = false;
+    std::string subject = {};
+    /// Whether the call will be made again, unless the group's inputs and watermark tell that.
+    std::function<bool()> is_pending = {};
 
     std::string text() const {
-        if (input.empty())
-            return "a timer of key group " + std::to_string(group) + " for " +
-                   std::to_string(time.time_since_epoch().count()) + " ms since 1970";
-        return "offset " + std::to_string(offset) + " of the input " + input +
-               (place.empty() ? "" : " (" + place + ")");
+        if (!input.empty())
+            return "offset " + std::to_string(offset) + " of the input " + input +
+                   (place.empty() ? "" : " (" + place + ")");
+        return (subject.empty() ? "a timer of key group " + std::to_string(group) : subject) +
+               " for " + std::to_string(time.time_since_epoch().count()) + " ms since 1970";
     }
 };
 
@@ -75,18 +73,28 @@ struct handler_call {
 struct consumer_context {
     using clock = std::chrono::steady_clock;
     using clock_reader = std::function<clock::time_point()>;
-    using logger = std::function<void(log_level, const char* event, std::string)>;
     using reserved = stream::detail::keyed::reserved_table;
     /// By the file's id: the end, and the note.
     using stored_files =
         std::map<std::uint64_t, std::pair<std::uint64_t, std::array<std::uint64_t, 3>>>;
+    static constexpr std::size_t max_logged_detail = 200;
 
     consumer_context(stream::keyed_state& state, const consumer_options& given)
         : options(given),
           inputs(state.table<std::string, std::pair<std::int64_t, stored_files>>(reserved::inputs)),
           watermarks(state.table<std::uint8_t, std::int64_t>(reserved::watermark)),
           topics(state.table<std::string, std::uint32_t>(reserved::topics)),
-          changed_inputs(state.table<std::string, changed_at>(reserved::changed_inputs)) {}
+          changed_inputs(state.table<std::string, changed_at>(reserved::changed_inputs)),
+          state_(state) {}
+
+    /// Counts the calls that may have changed a table.
+    std::uint64_t table_writes() const {
+        return stream::detail::keyed::access::core_of(state_).writes;
+    }
+    bool is_rejected(const std::string& input, std::uint64_t offset) const {
+        const auto found = rejected_records.find(input);
+        return found != rejected_records.end() && found->second.contains(offset);
+    }
 
     /// Also logs it, once a minute at most.
     void add_dead_letter(std::uint32_t group, const stream::dead_letter& letter) {
@@ -109,23 +117,23 @@ struct consumer_context {
     /// For each topic with starts_at, its number of partitions when the group first saw it.
     stream::keyed_table<std::string, std::uint32_t> topics;
     stream::keyed_table<std::string, changed_at> changed_inputs;
-    std::vector<consumer_timers> timers;
+    std::vector<consumer_timers> timers, clock_timers;
     record_list rejected_records;            ///< by an operator
     clock::duration timeout{0};              ///< after which a wait is a problem
     std::optional<handler_call> failed_call; ///< whose exception is under way
 
     std::function<void(std::uint32_t group, const stream::dead_letter&)> reject;
-    logger log;
+    consumer_logger log;
     clock_reader read_clock;
     std::function<bool()> is_full;
+    std::function<void()> answer_queries;
 
     // As of the beginning of the turn.
     clock::time_point now;
     stream::timestamp wall;
 
 private:
-    static constexpr std::size_t max_logged_detail = 200;
-
+    const stream::keyed_state& state_;
     std::uint64_t unlogged_letters_ = 0;
     clock::time_point next_letter_log_;
 };

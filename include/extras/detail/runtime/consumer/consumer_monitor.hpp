@@ -29,7 +29,9 @@ public:
         return handler_failure_;
     }
     void on_commit(const assignment& inputs) {
-        if (failed_call_ && inputs.has_passed(*failed_call_)) failed_call_.reset();
+        if (!failed_call_) return;
+        const auto& is_pending = failed_call_->is_pending;
+        if (is_pending ? !is_pending() : inputs.has_passed(*failed_call_)) failed_call_.reset();
     }
     void on_standby() {
         failed_call_.reset();

@@ -11,6 +11,7 @@
 #include <deque>
 #include <optional>
 #include <utility>
+#include <vector>
 
 namespace joinery::extras::detail {
 
@@ -30,6 +31,14 @@ public:
     std::deque<consumer_input> inputs; ///< of equal times, the first one's record comes first
 
     stream::timestamp watermark() const { return watermark_; }
+    /// The watermark, or while a timer fires, that timer's time.
+    stream::timestamp handler_watermark() const { return firing_.value_or(watermark_); }
+    /// The watermark, or the time of a timer that is still to fire. Nothing without a stream.
+    std::optional<stream::timestamp> settled_watermark() const {
+        const auto is_table = [](const consumer_input& it) { return it.topic().options.is_table; };
+        if (std::ranges::all_of(inputs, is_table)) return std::nullopt;
+        return earliest_timer(context_.timers, watermark_).time;
+    }
     /// All its inputs have ended, and all its timers have fired.
     bool has_ended() const {
         return has_ended_ ||
@@ -47,6 +56,7 @@ public:
             return each.name() == call.input && each.position().offset <= call.offset;
         };
         if (!call.input.empty()) return std::ranges::none_of(inputs, is_before);
+        if (call.is_by_clock) return std::ranges::none_of(context_.clock_timers, is_due);
         return watermark_ >= call.time && std::ranges::none_of(context_.timers, is_due);
     }
 
@@ -67,6 +77,21 @@ public:
         }
         return done;
     }
+    /// Fires so many timers by the clock at most, and returns their number.
+    std::size_t fire_clock_timers(std::size_t most) {
+        std::size_t done = 0;
+        for (; done < most && !context_.is_full(); ++done) {
+            const due_timer next = earliest_timer(context_.clock_timers, context_.wall);
+            if (next.table == nullptr) break;
+            try {
+                next.table->fire_next(id_, next.time);
+            } catch (...) {
+                context_.failed_call = {.group = id_, .time = next.time, .is_by_clock = true};
+                throw;
+            }
+        }
+        return done;
+    }
     /// At a barrier.
     void save() {
         if (std::exchange(saved_, watermark_) != watermark_)
@@ -83,6 +108,11 @@ private:
         bool has_stopped_input = false;
         bool lacks_record = false;       ///< an input that has not ended has no next record
         bool table_lacks_record = false; ///< such an input is a table
+    };
+
+    struct due_timer {
+        const consumer_timers* table = nullptr; ///< null if none is due
+        stream::timestamp time;
     };
 
     survey peek_all() {
@@ -125,22 +155,28 @@ private:
         else if (!found.table_lacks_record || !is_blocked)
             watermark_ = found.watermark;
     }
-    bool fire_timer() {
-        const consumer_timers* earliest = nullptr;
-        stream::timestamp time = watermark_;
-        for (const consumer_timers& each : context_.timers) {
-            const std::optional<stream::timestamp> due = each.next_due(id_, time);
-            if (!due || (earliest != nullptr && *due == time)) continue;
-            earliest = &each;
-            time = *due;
+    /// Without a timer that is due, its time is `now`.
+    due_timer earliest_timer(const std::vector<consumer_timers>& tables,
+                             stream::timestamp now) const {
+        due_timer earliest{nullptr, now};
+        for (const consumer_timers& each : tables) {
+            const std::optional<stream::timestamp> due = each.next_due(id_, earliest.time);
+            if (due && (earliest.table == nullptr || *due != earliest.time))
+                earliest = {&each, *due};
         }
-        if (earliest == nullptr) return false;
+        return earliest;
+    }
+    bool fire_timer() {
+        const due_timer next = earliest_timer(context_.timers, watermark_);
+        if (next.table == nullptr) return false;
+        firing_ = next.time;
         try {
-            earliest->fire_next(id_, time);
+            next.table->fire_next(id_, next.time);
         } catch (...) {
-            context_.failed_call = {.group = id_, .time = time};
+            context_.failed_call = {.group = id_, .time = next.time};
             throw;
         }
+        firing_.reset();
         return true;
     }
 
@@ -149,6 +185,7 @@ private:
     stream::timestamp saved_, watermark_;
     merge_wait merge_wait_;
     const consumer_input* current_ = nullptr;
+    std::optional<stream::timestamp> firing_;
     bool has_ended_ = false;
 };
 

@@ -16,7 +16,6 @@
 
 namespace joinery::extras::detail {
 
-using consumer_restore = stream::checkpoint_restore<std::monostate>;
 using partition_groups = std::map<std::uint32_t, std::uint32_t>; ///< the key group of each
 using start_offsets = std::map<std::uint32_t, std::uint64_t>;    ///< by partition
 

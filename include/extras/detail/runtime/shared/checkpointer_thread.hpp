@@ -78,8 +78,10 @@ public:
 
     /// The options within the limits of the store.
     virtual stream::checkpointer_options fitted(stream::checkpointer_options options) const = 0;
-    /// Starts the loop, which uses the port until close().
-    virtual void run(checkpointer_port& port) = 0;
+    /// Starts the loop, which uses the port until close(). While it is suspended, the host serves
+    /// its pages, but the worker uses neither the network nor the store. A signal resumes it.
+    virtual void run(checkpointer_port& port, bool is_suspended) = 0;
+    virtual void resume() = 0;
     virtual void close() = 0;
 
     /// Queues a call to be made under the checkpointer's lock. What it throws comes out of poll.

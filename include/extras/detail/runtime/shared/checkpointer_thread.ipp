@@ -19,6 +19,8 @@
 #include <functional>
 #include <memory>
 #include <mutex>
+#include <optional>
+#include <span>
 #include <stdexcept>
 #include <string>
 #include <thread>
@@ -51,8 +53,9 @@ public:
         options.object_bytes = (std::min)(options.object_bytes, max_value_);
         return options;
     }
-    void run(checkpointer_port& port) override {
+    void run(checkpointer_port& port, bool is_suspended) override {
         port_ = &port;
+        is_suspended_ = is_suspended;
         start(*this, "checkpointer_failed", [this](const std::exception_ptr& failure) {
             {
                 const std::lock_guard held(core_guard_);
@@ -61,6 +64,9 @@ public:
             }
             announce();
         });
+    }
+    void resume() override {
+        if (is_suspended_.exchange(false)) host_.wake();
     }
     void close() override {
         on_ready(nullptr);
@@ -136,16 +142,28 @@ private:
 
     // The host's calls
     access hold() override { return {core_guard_.lock_for_loop(), port_->component()}; }
+    gossip::receipt receive(const std::string& from, std::span<const std::byte> datagram,
+                            gossip::time_point now) override {
+        return is_suspended_ ? gossip::receipt() : hold()->receive(from, datagram, now);
+    }
+    gossip::time_point next_deadline() override {
+        return is_suspended_ ? (gossip::time_point::max)() : hold()->next_deadline();
+    }
+    std::optional<gossip::outgoing> poll_outgoing(datagram_buffer& buffer) override {
+        return is_suspended_ ? std::nullopt : hold()->poll_outgoing(buffer);
+    }
     void tick(gossip::time_point now) override {
         bool has_signal = false;
         life_.change([&](lifecycle::stage& stage) {
             stage.has_started = true;
             has_signal = stage.signal != 0;
         });
+        if (has_signal) resume();
         std::vector<stream::checkpointer_log_entry> entries;
         {
             const access core = hold();
             make_calls();
+            if (is_suspended_) return;
             if (has_signal) port_->stop();
             for (auto& done : store_.take_answers()) port_->answered(std::move(done));
             core->tick(now);
@@ -215,6 +233,7 @@ private:
     std::uint64_t turns_ = 0;
     std::condition_variable became_ready_, turned_;
 
+    std::atomic<bool> is_suspended_ = false;
     std::size_t max_value_ = 0;
     store_threads store_;
 };

@@ -1,0 +1,239 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "consumer_context.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <stdexcept>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace joinery::extras::detail {
+
+/// A topic of which each worker reads all partitions, from their beginning. No checkpoint has its
+/// offsets, so it outlasts generations.
+///
+/// Invariant  is_caught_up() holds only if the handler has got all that the topic had at the last
+///            call of catch_up().
+class broadcast_topic {
+    using time_point = consumer_context::clock::time_point;
+
+public:
+    broadcast_topic(consumer_context& context, std::string name,
+                    std::unique_ptr<source_port> source,
+                    std::function<void(const stream::message&)> on_message)
+        : context_(context),
+          name_(std::move(name)),
+          source_(std::move(source)),
+          on_message_(std::move(on_message)) {
+        source_->keep_tombstones();
+    }
+
+    const std::string& name() const { return name_; }
+    /// Takes in new partitions, and returns the number of all.
+    std::size_t refresh() {
+        for (const std::uint32_t count = source_->refresh(); partitions_.size() < count;) {
+            const auto number = static_cast<std::uint32_t>(partitions_.size());
+            partitions_.push_back({.number = number,
+                                   .name = name_ + '/' + std::to_string(number),
+                                   .is_behind = !is_running_});
+        }
+        return partitions_.size();
+    }
+    void catch_up() {
+        refresh();
+        for (partition& each : partitions_) begin_catch_up(each);
+    }
+    bool is_caught_up() const { return std::ranges::none_of(partitions_, &partition::is_behind); }
+
+    /// Reads the partitions in turns, until they are dry or the time has come. Returns whether
+    /// there was a message.
+    bool advance(time_point until) {
+        is_running_ = true;
+        bool has_read = false;
+        for (std::size_t dry = 0; dry < partitions_.size();) {
+            next_ = (next_ + 1) % partitions_.size();
+            if (!read(partitions_[next_])) {
+                ++dry;
+                continue;
+            }
+            dry = 0;
+            has_read = true;
+            if (context_.read_clock() >= until) break;
+        }
+        return has_read;
+    }
+
+    void describe(consumer_status& into) const {
+        for (const partition& each : partitions_) {
+            input_status status{
+                name_, each.number, {.records = each.handled}, !each.problem.empty(), each.offset};
+            if (const auto end = each.is_positioned ? source_->end_offset(each.number) : 0U)
+                status.lag = *end - (std::min)(*end, polled_offset(each));
+            into.inputs.push_back(std::move(status));
+            if (!each.problem.empty())
+                into.problems.push_back({"input_stopped", each.problem});
+            else if (each.is_behind && each.last_progress &&
+                     context_.now > *each.last_progress + context_.timeout)
+                into.problems.push_back(
+                    {"input_stalled", "the input " + each.name + " makes no progress at offset " +
+                                          std::to_string(each.offset) +
+                                          ", and this worker waits for its end"});
+        }
+    }
+
+private:
+    static constexpr std::chrono::seconds retry_period{5};
+
+    struct partition {
+        std::uint32_t number = 0;
+        std::string name;
+        bool is_behind = false; ///< the end of the last catch_up()
+        bool has_requested_end = false;
+        std::optional<std::uint64_t> end = {};
+        std::optional<time_point> last_progress = {};
+
+        std::uint64_t offset = 0; ///< of the next message
+        std::uint64_t handled = 0;
+        std::map<std::uint64_t, stream::bookmark> files = {};
+        bool is_positioned = false;
+        std::optional<stream::message> pending = {}; ///< it stays if the handler throws
+        std::string problem = {};
+        time_point next_seek = {};
+    };
+
+    static void begin_catch_up(partition& input) {
+        input.is_behind = true;
+        input.has_requested_end = false;
+        input.end.reset();
+        input.last_progress.reset();
+    }
+
+    /// Returns whether it has got further.
+    bool read(partition& input) {
+        if (!input.last_progress) input.last_progress = context_.now;
+        if (!input.is_positioned && context_.now < input.next_seek) return false;
+        try {
+            if (!input.is_positioned) seek(input);
+            const bool has_moved = input.pending || poll(input);
+            if (input.pending) handle(input);
+            if (has_moved) input.last_progress = context_.now;
+            if (has_moved || source_->caught_up(input.number)) input.problem.clear();
+            if (input.is_behind && has_reached_end(input, !has_moved)) input.is_behind = false;
+            return has_moved;
+        } catch (const stream::input_changed& changed) {
+            input.offset = 0;
+            input.files.clear();
+            begin_catch_up(input);
+            stop(input, std::string(changed.what()) + "; it is read again from its beginning");
+        } catch (const stream::source_failure& failed) {
+            stop(input, failed.what());
+        }
+        return false;
+    }
+    void seek(partition& input) {
+        std::vector<stream::bookmark> files;
+        for (const auto& each : input.files) files.push_back(each.second);
+        const auto rules = static_cast<std::uint64_t>(context_.options.rules);
+        source_->seek(input.number, {.offset = input.offset, .last = input.offset, .rules = rules},
+                      files);
+        input.is_positioned = true;
+        input.has_requested_end = false;
+    }
+    /// Returns false if the source has nothing at the moment.
+    bool poll(partition& input) {
+        try {
+            input.pending = source_->poll(input.number);
+            return input.pending.has_value();
+        } catch (const stream::records_lost& gone) {
+            if (input.offset != 0)
+                context_.log(log_level::warning, "records_lost",
+                             "the input " + input.name + " has lost records: " + gone.what());
+            input.offset = gone.end();
+        } catch (const stream::unreadable_record& bad) {
+            note_skipped(input, bad.offset(), bad.what());
+            input.offset = bad.offset() + 1;
+            seek(input);
+        }
+        return true;
+    }
+    void handle(partition& input) {
+        const stream::message message = input.pending.value();
+        try {
+            if (context_.is_rejected(input.name, message.offset))
+                throw stream::bad_field("an operator has rejected it");
+            if (!message.problem.empty()) throw stream::bad_field(std::string(message.problem));
+            const std::uint64_t writes = context_.table_writes();
+            on_message_(message);
+            if (context_.table_writes() != writes)
+                throw std::logic_error("consumer: the handler of read_everywhere may neither emit "
+                                       "nor change a table, since no recovery replays it");
+        } catch (const stream::bad_field& wrong) {
+            note_skipped(input, message.offset, wrong.what());
+        } catch (...) {
+            context_.failed_call = {.input = input.name,
+                                    .offset = message.offset,
+                                    .is_pending = [&input] { return input.pending.has_value(); }};
+            throw;
+        }
+        ++input.handled;
+        input.offset = message.offset + 1;
+        if (message.bookmark.file != 0) input.files[message.bookmark.file] = message.bookmark;
+        input.pending.reset();
+    }
+
+    std::uint64_t polled_offset(const partition& input) const {
+        return (std::max)(input.offset,
+                          input.is_positioned ? source_->polled_offset(input.number) : 0);
+    }
+    // The end is fixed once it is known, so a producer that never pauses holds up nothing.
+    bool has_reached_end(partition& input, bool is_dry) {
+        const std::uint32_t p = input.number;
+        const bool confirms = source_->can_confirm_end();
+        if (confirms && !std::exchange(input.has_requested_end, true)) source_->request_end(p);
+        if (!input.end) input.end = confirms ? source_->poll_end(p) : source_->end_offset(p);
+        if (input.end && polled_offset(input) >= *input.end) return true;
+        if (!is_dry) return false;
+        return source_->ended(p) || (!confirms && !source_->is_awaited(p, input.offset));
+    }
+    void stop(partition& input, const std::string& why) {
+        const std::string problem = "the input " + input.name + " has stopped: " + why;
+        if (std::exchange(input.problem, problem) != problem)
+            context_.log(log_level::error, "input_stopped", problem);
+        context_.failed_call.reset();
+        input.is_positioned = false;
+        input.pending.reset();
+        input.next_seek = context_.now + retry_period;
+    }
+    /// No key group has this message, so it cannot be a dead letter. Logs once a minute at most.
+    void note_skipped(const partition& input, std::uint64_t offset, const std::string& why) {
+        ++skipped_;
+        if (context_.now < next_skip_log_) return;
+        next_skip_log_ = context_.now + std::chrono::minutes(1);
+        context_.log(log_level::warning, "record_skipped",
+                     "offset " + std::to_string(offset) + " of " + input.name + " is skipped (" +
+                         std::to_string(skipped_) + " of this topic so far): " +
+                         why.substr(0, consumer_context::max_logged_detail));
+    }
+
+    consumer_context& context_;
+    std::string name_;
+    std::unique_ptr<source_port> source_;
+    std::function<void(const stream::message&)> on_message_;
+    std::deque<partition> partitions_;
+    std::size_t next_ = 0;
+    bool is_running_ = false; ///< a partition that is added from now on holds up nothing
+    std::uint64_t skipped_ = 0;
+    time_point next_skip_log_;
+};
+
+} // namespace joinery::extras::detail

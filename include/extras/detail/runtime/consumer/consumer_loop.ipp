@@ -1,0 +1,395 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "aggregates_runner.hpp"
+#include "assignment.hpp"
+#include "broadcast_topic.hpp"
+#include "consumer_loop.hpp"
+#include "consumer_monitor.hpp"
+#include "periodic_timers.hpp"
+
+#include <algorithm>
+#include <any>
+#include <chrono>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <stdexcept>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <variant>
+#include <vector>
+
+namespace joinery::extras::detail {
+
+/// State      the inputs of the present generation, or the restore that leads to them.
+class consumer_core final : public consumer_loop {
+public:
+    consumer_core(consumer_parts parts, const consumer_options& options)
+        : state_(parts.state), output_(parts.output), context_(parts.state, options) {
+        for (const auto each : {options.delay, options.idle, options.ahead})
+            require(each.count() >= 0 && each <= std::chrono::years(100),
+                    "each time is 0 to 100 years");
+        allow_handlers(false);
+        context_.reject = [this](auto group, const auto& letter) { output_.reject(group, letter); };
+        context_.log = std::move(parts.log);
+        context_.read_clock = std::move(parts.read_clock);
+        context_.is_full = [this] { return state_.is_full() || output_.is_full(); };
+        context_.answer_queries = std::move(parts.answer_queries);
+        if (parts.aggregates != nullptr) aggregates_.emplace(context_, *parts.aggregates);
+    }
+
+    void read(std::string name, std::unique_ptr<source_port> source,
+              std::function<void(const consumer_record&)> on_record,
+              topic_options options) override {
+        check_new_topic(name);
+        consumer_topic topic{std::move(name), std::move(source), std::move(on_record),
+                             std::move(options)};
+        check_options(topic);
+        if (topic.options.on_tombstone)
+            topic.has_hidden_tombstones = topic.source->keep_tombstones();
+        topics_.push_back(std::move(topic));
+    }
+    void read_everywhere(std::string name, std::unique_ptr<source_port> source,
+                         std::function<void(const stream::message&)> on_message) override {
+        check_new_topic(name);
+        broadcasts_.emplace_back(context_, std::move(name), std::move(source),
+                                 std::move(on_message));
+    }
+    void add_timers(consumer_timers timers) override {
+        context_.timers.push_back(std::move(timers));
+    }
+    void add_clock_timers(consumer_timers timers) override {
+        require(!has_started(), "on_clock and every come before start");
+        context_.clock_timers.push_back(std::move(timers));
+    }
+    void add_period(std::chrono::milliseconds period,
+                    std::function<void(std::uint32_t)> f) override {
+        require(period.count() > 0 && period <= std::chrono::years(100),
+                "a period is 1 ms to 100 years");
+        add_clock_timers(periodic_timers(context_, period, std::move(f)));
+    }
+    void reject_records(record_list records) override {
+        for (const auto& each : records) {
+            const std::string_view input = each.first;
+            const bool is_read = reads(input.substr(0, input.rfind('/')));
+            context_.log(log_level::warning, "records_rejected",
+                         "JOINERY_CONSUMER_REJECT lists records of " + each.first +
+                             (is_read ? "; remove it once their dead letters are in the sink"
+                                      : ", which this program does not read"));
+        }
+        context_.rejected_records = std::move(records);
+    }
+    stream::checkpointer_options fit(stream::checkpointer_options options) override {
+        require(!has_started() && !topics_.empty(), "start comes once, after read");
+        require(options.key_groups != 0, "key_groups is at least 1");
+        key_groups_ = options.key_groups;
+        context_.timeout = options.epoch_timeout;
+        options.has_journals = true;
+        if (aggregates_) aggregates_->on_start(topics_, options);
+        for (broadcast_topic& topic : broadcasts_) {
+            require_partitions(topic.name(), topic.refresh());
+            context_.log(log_level::info, "topic_loading",
+                         "this worker reads " + topic.name() + " to its end before it joins");
+        }
+        for (consumer_topic& topic : topics_) {
+            topic.partitions = topic.source->refresh();
+            require_partitions(topic.name, topic.partitions);
+            for (std::uint32_t partition = 0; partition < topic.partitions; ++partition)
+                options.tied_inputs[topic.input_of(partition)] = partition % key_groups_;
+        }
+        for (const consumer_topic& topic : topics_)
+            if (topic.partitions != topics_.front().partitions)
+                context_.log(
+                    log_level::warning, "partitions_differ",
+                    topics_.front().name + " and " + topic.name +
+                        " differ in their number of partitions, so their keys do not meet");
+        return options;
+    }
+    void start(checkpoints_port& checkpoints) override { checkpoints_ = &checkpoints; }
+    bool has_started() const override { return checkpoints_ != nullptr; }
+
+    bool turn(stream::timestamp wall) override {
+        context_.now = context_.read_clock();
+        context_.wall = wall;
+        if (!has_started()) return read_broadcasts();
+        while (handle(checkpoints_->poll({}))) {}
+        if (has_exited_) return true;
+        if (context_.now >= next_refresh_) refresh();
+        const bool has_read = read_broadcasts();
+        if (restoring_ && load()) return true;
+        deliver();
+        if (!is_reading_ || !output_.is_restored()) return has_read;
+
+        if (std::exchange(needs_epoch_, false)) checkpoints_->request_epoch();
+        return (are_broadcasts_read() && run_handlers()) || has_read;
+    }
+    void await_event(seconds timeout) override { handle(checkpoints_->poll(timeout)); }
+    void fail(std::string reason) override {
+        if (auto call = std::exchange(context_.failed_call, std::nullopt))
+            reason = monitor_.on_handler_failure(std::move(*call), reason);
+        if (checkpoints_ != nullptr) checkpoints_->fail(generation_, reason);
+        allow_handlers(false);
+        restoring_.reset();
+        is_reading_ = false;
+    }
+
+    bool may_join() const override { return are_broadcasts_read(); }
+    bool has_exited() const override { return has_exited_; }
+    bool is_idle() const override { return !restoring_ && (!inputs_ || inputs_->is_drained()); }
+    bool is_congested() const override {
+        return std::ranges::any_of(topics_,
+                                   [](const auto& each) { return each.source->is_congested(); });
+    }
+    partition_location locate(std::uint32_t partition) const override {
+        if (owners_.empty()) return {};
+        const std::uint32_t group = partition % key_groups_;
+        if (owners_.at(group) != self_) return {.owner = members_.at(owners_[group])};
+        if (!inputs_ || !state_.is_restored()) return {};
+        return {.group = group,
+                .epoch = stream::detail::keyed::access::core_of(state_).committed_epoch()};
+    }
+    std::vector<std::string> stopped_inputs() const override {
+        return inputs_ ? inputs_->problems() : std::vector<std::string>();
+    }
+    consumer_status status() const override {
+        consumer_status status;
+        status.problems = monitor_.problems(output_.failure());
+        if (inputs_) inputs_->describe(status);
+        for (const broadcast_topic& topic : broadcasts_) topic.describe(status);
+        if (aggregates_ && inputs_) aggregates_->describe(status);
+        status.undelivered_bytes = output_.undelivered_bytes();
+        return status;
+    }
+
+    stream::timestamp now() const override { return context_.wall; }
+    stream::timestamp watermark(std::uint32_t group) const override {
+        return inputs_.value().group(group).watermark();
+    }
+    stream::timestamp handler_watermark(std::uint32_t group) const override {
+        if (!are_handlers_running_)
+            throw std::logic_error("consumer: window and total are for the handlers of records, "
+                                   "timers and windows");
+        const auto& groups = inputs_.value().groups();
+        const auto found = groups.find(group);
+        if (found == groups.end())
+            throw std::logic_error("consumer: this worker does not read key group " +
+                                   std::to_string(group));
+        return found->second.handler_watermark();
+    }
+    void reject(const consumer_record& record, std::string why) override {
+        const consumer_input* input = inputs_ ? inputs_->group(record.group).current() : nullptr;
+        require(input != nullptr, "reject is for the handler of a record");
+        input->reject(record.is_late ? stream::dead_reason::late : stream::dead_reason::bad,
+                      std::move(why));
+    }
+
+private:
+    bool reads(std::string_view topic) const {
+        return std::ranges::count(topics_, topic, &consumer_topic::name) != 0 ||
+               std::ranges::count(broadcasts_, topic, &broadcast_topic::name) != 0;
+    }
+    void check_new_topic(const std::string& name) const {
+        require(!has_started(), "read comes before start");
+        require(!reads(name), "two topics have one name");
+    }
+    static void require_partitions(const std::string& topic, std::size_t count) {
+        if (count == 0)
+            throw stream::source_failure("consumer: " + topic +
+                                         " has no partition; its server may be away");
+    }
+    static void check_options(const consumer_topic& topic) {
+        const topic_options& options = topic.options;
+        const bool starts_at_group = options.starts_at_group || topic.starts_at(topic_start::group);
+        require(options.group != nullptr || !options.starts_at_group,
+                "starts_at_group needs a group");
+        require(options.group != nullptr || !starts_at_group, "topic_start::group needs a group");
+        require(!options.starts_at_group || topic.starts_at(topic_start::beginning),
+                "starts_at replaces starts_at_group");
+        require(!options.requires_group_offsets || starts_at_group,
+                "requires_group_offsets needs a start at the group");
+        require(starts_at_group || topic.starts_at(topic_start::beginning) ||
+                    topic.source->can_find_offsets(),
+                "a start at the end or at a time needs a source with offset_at");
+        require(!options.confirms_end || topic.source->can_confirm_end(),
+                "confirms_end needs a source with request_end, poll_end and polled_offset");
+    }
+
+    bool are_broadcasts_read() const {
+        return std::ranges::all_of(broadcasts_, &broadcast_topic::is_caught_up);
+    }
+    /// Leaves half of the turn to the records.
+    bool read_broadcasts() {
+        bool has_read = false;
+        for (broadcast_topic& topic : broadcasts_)
+            has_read = topic.advance(context_.now + assignment::max_turn / 2) || has_read;
+        return has_read;
+    }
+    void allow_handlers(bool are_allowed) {
+        are_handlers_running_ = are_allowed;
+        output_.allow_rows(are_allowed);
+    }
+    /// Windows come first, so that a backlog of records cannot starve them.
+    bool run_handlers() {
+        const bool had_ended = inputs_->has_ended();
+        allow_handlers(true);
+        const bool has_windows = aggregates_ && aggregates_->handle_windows(*inputs_);
+        const bool has_worked = inputs_->advance(is_congested()) != 0 || has_windows;
+        allow_handlers(false);
+        if (has_windows || (has_worked && context_.is_full()) ||
+            (!had_ended && inputs_->has_ended()))
+            checkpoints_->request_epoch();
+        return has_worked;
+    }
+    void deliver() {
+        output_.advance(*checkpoints_);
+        if (!inputs_) return;
+        const std::uint64_t delivered = output_.delivered_epoch();
+        inputs_->publish(delivered);
+        monitor_.watch_sink(!output_.is_restored() || delivered < committed_, delivered);
+    }
+    void refresh() {
+        next_refresh_ = context_.now + std::chrono::seconds(1);
+        for (broadcast_topic& topic : broadcasts_) topic.refresh();
+        if (aggregates_ && inputs_) aggregates_->watch(*inputs_);
+        for (consumer_topic& topic : topics_) {
+            consumer_group* const group = topic.options.group;
+            if (auto warning = group != nullptr ? group->poll_warning() : std::nullopt)
+                context_.log(log_level::warning, "offsets_not_committed", std::move(*warning));
+            const std::uint32_t count = topic.source->refresh();
+            if (count <= topic.partitions) continue;
+            context_.log(log_level::warning, "partitions_added",
+                         topic.name + " has grown from " + std::to_string(topic.partitions) +
+                             " to " + std::to_string(count) +
+                             " partitions: keys have moved, and their state has not");
+            for (; topic.partitions < count; ++topic.partitions)
+                checkpoints_->add_tied_input(topic.input_of(topic.partitions),
+                                             topic.partitions % key_groups_);
+        }
+    }
+    /// Goes on with the restore. Returns whether it has loaded a part.
+    bool load() {
+        if (!state_.is_restored()) {
+            const auto part = checkpoints_->poll_part(generation_, poll_period);
+            if (part) state_.load(*part);
+            return part.has_value();
+        }
+        consumer_restore from = std::move(*std::exchange(restoring_, std::nullopt));
+        try {
+            inputs_.emplace(context_, topics_, from);
+        } catch (const stream::source_failure& failed) {
+            fail(failed.what());
+            return false;
+        }
+        output_.restore(from, inputs_->group_ids());
+        committed_ = from.epoch;
+        if (aggregates_) aggregates_->on_restore(from, *inputs_, topics_);
+        needs_epoch_ = inputs_->has_uncommitted_starts();
+        is_reading_ = true;
+        return false;
+    }
+    void release() {
+        restoring_.reset();
+        is_reading_ = false;
+        owners_.clear();
+        output_.suspend();
+        monitor_.on_release();
+        if (!inputs_) return;
+        inputs_.reset();
+        for (consumer_topic& topic : topics_) topic.source->assign({});
+    }
+
+    bool handle(std::optional<consumer_event> event) {
+        if (event) std::visit([this](auto& each) { this->on(each); }, *event);
+        return event.has_value();
+    }
+    void on(consumer_restore& event) {
+        generation_ = event.generation;
+        release();
+        members_ = event.members;
+        owners_ = event.owners;
+        self_ = event.self;
+        for (broadcast_topic& topic : broadcasts_) topic.catch_up();
+        checkpoints_->fetch(generation_, state_.begin_restore(event));
+        restoring_ = std::move(event);
+    }
+    void on(const stream::checkpoint_begin& event) {
+        if (!is_reading_) return;
+        is_reading_ = !event.is_last();
+        state_.repair(event.damaged_groups);
+        if (aggregates_) {
+            allow_handlers(true);
+            if (event.kind == stream::epoch_kind::end)
+                aggregates_->handle_all_windows();
+            else if (are_broadcasts_read())
+                aggregates_->handle_windows(*inputs_);
+            allow_handlers(false);
+        }
+        consumer_snapshot snapshot{.inputs = inputs_->save(event.epoch)};
+        if (aggregates_) aggregates_->publish(event, *inputs_, snapshot);
+        snapshot.journals = state_.seal(event.epoch);
+        checkpoints_->submit(generation_, event.epoch, std::move(snapshot));
+    }
+    void on(consumer_commit& event) {
+        if (state_.generation() != event.generation) return;
+        output_.commit(event.epoch);
+        committed_ = event.epoch;
+        if (aggregates_ && inputs_ && aggregates_->on_commit(event, is_reading_))
+            needs_epoch_ = true;
+        if (inputs_ && is_reading_) {
+            inputs_->on_commit();
+            monitor_.on_commit(*inputs_);
+        }
+        deliver(); // the sink need not wait for the local store
+        state_.commit(event.epoch);
+    }
+    void on(const stream::checkpoint_standby&) {
+        release();
+        monitor_.on_standby();
+        if (aggregates_) aggregates_->on_standby();
+    }
+    void on(const stream::checkpoint_finished<std::any>&) { exit(); }
+    void on(const stream::checkpoint_stopped& event) {
+        exit();
+        if (!event.error.empty()) throw std::runtime_error(event.error);
+    }
+    void exit() {
+        has_exited_ = true;
+        release();
+    }
+
+    stream::keyed_state& state_;
+    outbox_port& output_;
+    checkpoints_port* checkpoints_ = nullptr;
+    consumer_context context_;
+    consumer_monitor monitor_{context_};
+    std::deque<consumer_topic> topics_;
+    std::deque<broadcast_topic> broadcasts_;
+    std::optional<aggregates_runner> aggregates_;
+    std::uint32_t key_groups_ = 0;
+    consumer_context::clock::time_point next_refresh_;
+    bool has_exited_ = false;
+    bool are_handlers_running_ = false;
+
+    std::uint64_t generation_ = 0;
+    std::uint64_t committed_ = 0; ///< an epoch
+    bool needs_epoch_ = false;
+    std::optional<consumer_restore> restoring_;
+    std::optional<assignment> inputs_;
+    bool is_reading_ = false; ///< until the last barrier, or a failure
+
+    // As of the last restore, for queries. Without a generation there are no owners.
+    std::vector<stream::checkpoint_member> members_;
+    std::vector<std::uint32_t> owners_;
+    std::uint32_t self_ = 0;
+};
+
+JOINERY_DECL std::unique_ptr<consumer_loop> consumer_loop::make(consumer_parts parts,
+                                                                const consumer_options& options) {
+    return std::make_unique<consumer_core>(std::move(parts), options);
+}
+
+} // namespace joinery::extras::detail

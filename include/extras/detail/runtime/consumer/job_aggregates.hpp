@@ -1,0 +1,302 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../../../crdt/g_map.hpp"
+#include "../../../../crdt/min_register.hpp"
+#include "../../../../crdt/struct.hpp"
+#include "aggregate_tables.hpp"
+#include "aggregates_port.hpp"
+#include "consumer_loop.hpp"
+
+#include <boost/hana/define_struct.hpp>
+
+#include <algorithm>
+#include <any>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <stdexcept>
+#include <string>
+#include <utility>
+#include <variant>
+#include <vector>
+
+namespace joinery::extras::detail {
+
+/// A key group's summary in one epoch.
+template <class Totals>
+struct job_summary {
+    using window_map = crdt::g_map<window_key, Totals>;
+    /// `windows` has only the parts that this epoch sends. `streams_closed` is the time until which
+    /// all groups with a stream have closed their windows. The other groups follow it.
+    BOOST_HANA_DEFINE_STRUCT(job_summary, (window_map, windows), (Totals, total),
+                             (crdt::min_register<std::int64_t>, streams_closed));
+    bool operator==(const job_summary&) const = default;
+};
+
+/// Tumbling windows and a running total over all key groups.
+///
+/// A group keeps its open windows in a table. At a barrier it moves the closed ones into its
+/// summary, for that epoch only. The owner of group 0 merges each committed summary into a second
+/// table, and hands out the windows that end by the commit's watermark.
+///
+/// Invariant  a group that reports a watermark has sent all windows that end by it, and never opens
+///            one again. So each window is complete when it is handed out, and comes only once.
+/// Source     docs/internals/checkpointer.md
+template <class Totals>
+class job_aggregates final : public aggregates_port {
+    static_assert(crdt::join_semilattice<Totals>,
+                  "the totals of a consumer are a CRDT, or a struct of CRDTs with "
+                  "BOOST_HANA_DEFINE_STRUCT and operator==");
+    using tables = aggregate_tables<Totals>;
+
+public:
+    using summary = job_summary<Totals>;
+    using handler = std::function<void(std::uint32_t, stream::timestamp, const Totals&)>;
+    struct committed_value {
+        std::shared_ptr<const Totals> total; ///< null if it is not known
+        std::uint64_t epoch = 0;
+    };
+
+    job_aggregates(stream::keyed_state& state, consumer_logger log)
+        : tables_(state), log_(std::move(log)) {}
+
+    void set_windows(std::chrono::milliseconds size, handler on_window) {
+        consumer_loop::require(size_ == 0, "on_window comes once");
+        consumer_loop::require(size.count() > 0 && size <= std::chrono::years(100),
+                               "the size of a window is 1 ms to 100 years");
+        size_ = size.count();
+        on_window_ = std::move(on_window);
+    }
+    /// Null if the window is closed, or the time is in none.
+    Totals* window(std::uint32_t group, stream::timestamp time, stream::timestamp watermark) {
+        consumer_loop::require(size_ != 0, "window needs on_window");
+        if (time <= stream::start_of_time || ms(time) >= end_of_time - size_) return nullptr;
+        const std::int64_t start = start_of_window(time);
+        const std::int64_t end = start + size_;
+        if (end <= ms(watermark) || end <= groups_.at(group).closed) return nullptr;
+        return &tables_.update_window(group, {start, end});
+    }
+    Totals& total(std::uint32_t group) { return tables_.update_total(group); }
+    /// Any thread may call it.
+    committed_value committed() const {
+        const std::lock_guard held(committed_guard_);
+        return committed_;
+    }
+
+    void on_start(bool reads_stream) override {
+        consumer_loop::require(reads_stream || size_ == 0,
+                               "on_window needs a topic that is not a table");
+        reads_stream_ = reads_stream;
+    }
+    void on_restore(consumer_restore& from, const std::vector<std::uint32_t>& groups,
+                    summary_budget budget) override {
+        auto& received = std::any_cast<summary&>(from.summary);
+        tables_.forget_changes();
+        budget_ = budget;
+        run_ = {.watermark = from.last_watermark.value_or(start_of_time),
+                .may_publish = !(received == summary{})};
+        groups_.clear();
+        for (const std::uint32_t group : groups) {
+            const auto [size, closed] =
+                tables_.marks.find(group, 0).value_or(std::pair(std::int64_t{0}, start_of_time));
+            if (size != 0) check_size(size);
+            groups_[group] = {.size = size, .closed = (std::max)(closed, run_.watermark)};
+        }
+        receive(received, from.epoch, true);
+    }
+    void on_commit(consumer_commit& commit, bool continues) override {
+        run_.watermark = commit.watermark.value_or(run_.watermark);
+        receive(std::any_cast<summary&>(commit.summary), commit.epoch, continues);
+        run_.may_publish = run_.may_publish || commit.watermark.has_value();
+    }
+    void on_standby() override { set_committed({}); }
+    bool needs_epoch() const override {
+        const auto lags = [&](const auto& each) {
+            return !each.second.has_stream && each.second.closed < run_.streams_closed;
+        };
+        return run_.may_publish && (run_.holds_back || std::ranges::any_of(groups_, lags));
+    }
+
+    std::optional<stream::timestamp> next_complete() override {
+        if (!run_.complete && std::exchange(run_.may_have_complete, false))
+            run_.complete = tables::first_until(tables_.merged, 0, run_.watermark);
+        if (!run_.complete) return std::nullopt;
+        if (on_window_) return time_of(run_.complete->first.first);
+        if (!std::exchange(has_warned_of_handler_, true))
+            log_(log_level::warning, "windows_kept",
+                 "the job has complete windows, which wait for a program with on_window");
+        return std::nullopt;
+    }
+    void handle_next() override {
+        const auto [key, all] = std::exchange(run_.complete, std::nullopt).value();
+        run_.may_have_complete = true;
+        tables_.merged.erase(0, key);
+        on_window_(0, time_of(key.first), all);
+    }
+
+    void publish(std::uint64_t epoch, std::vector<group_progress>& groups,
+                 consumer_snapshot& into) override {
+        const auto total = committed().total;
+        const Totals none{};
+        tables_.check_sizes(total ? *total : none, budget_.max_bytes());
+        run_.holds_back = false;
+        for (group_progress& each : groups) {
+            const std::int64_t sent_until = publish_group(epoch, each, into);
+            into.watermark = (std::min)(into.watermark.value_or(sent_until), sent_until);
+        }
+        tables_.forget_changes();
+    }
+    bool holds_up_window(stream::timestamp watermark, stream::timestamp greatest) const override {
+        const std::int64_t passed = (std::max)(run_.last_end, closed_by(greatest));
+        return size_ != 0 && passed > (std::max)(ms(watermark), run_.watermark);
+    }
+
+private:
+    static constexpr std::int64_t ms(stream::timestamp time) {
+        return time.time_since_epoch().count();
+    }
+    static constexpr std::int64_t start_of_time = stream::start_of_time.time_since_epoch().count();
+    static constexpr std::int64_t end_of_time = stream::end_of_time.time_since_epoch().count();
+    /// A program without windows moves its watermark in such steps, since each costs a summary.
+    static constexpr std::int64_t default_step_ms = 60'000;
+
+    struct group_state {
+        std::int64_t size = 0;   ///< of the windows, as stored
+        std::int64_t closed = 0; ///< it opens no window that ends by this time
+        bool has_stream = true;
+        bool is_summary_stale = true; ///< it must be submitted, even if the total is the same
+    };
+    /// What lasts for one generation.
+    struct generation_state {
+        std::int64_t watermark = start_of_time; ///< of the job
+        /// A summary stops workers of a program without one. They report no watermark, so groups
+        /// publish once a commit of this generation has one, or if the job has a summary already.
+        bool may_publish = false;
+        bool holds_back = false; ///< the last barrier has left something to publish
+        std::int64_t streams_closed = start_of_time;
+        std::int64_t last_end = start_of_time; ///< of all windows that any group has sent
+        bool may_have_complete = false;
+        std::optional<std::pair<window_key, Totals>> complete = {};
+    };
+
+    static stream::timestamp time_of(std::int64_t time) {
+        return stream::timestamp(std::chrono::milliseconds(time));
+    }
+    std::int64_t start_of_window(stream::timestamp time) const {
+        const std::int64_t step = size_ != 0 ? size_ : default_step_ms;
+        const std::int64_t rest = ms(time) % step;
+        return ms(time) - (rest < 0 ? rest + step : rest);
+    }
+    std::int64_t closed_by(stream::timestamp watermark) const {
+        return watermark >= stream::end_of_time ? end_of_time : start_of_window(watermark);
+    }
+    void check_size(std::int64_t size) const {
+        if (size_ == 0 || size == size_) return;
+        throw std::runtime_error("consumer: the job has windows of " + std::to_string(size) +
+                                 " ms, and this program of " + std::to_string(size_) +
+                                 " ms; another size needs a new job, or a savepoint without them");
+    }
+    void set_committed(committed_value value) {
+        const std::lock_guard held(committed_guard_);
+        committed_ = std::move(value);
+    }
+
+    void receive(summary& received, std::uint64_t epoch, bool continues) {
+        committed_value value{.total = nullptr, .epoch = epoch};
+        if (run_.may_publish) value.total = std::make_shared<Totals>(std::move(received.total));
+        set_committed(std::move(value));
+        if (!continues) return;
+
+        run_.streams_closed = received.streams_closed.value().value_or(start_of_time);
+        run_.may_have_complete = groups_.contains(0);
+        for (const auto& [key, part] : received.windows) {
+            check_size(key.second - key.first);
+            run_.last_end = (std::max)(run_.last_end, key.second);
+            if (groups_.contains(0)) crdt::merge(tables_.merged.update(0, key), part);
+        }
+    }
+
+    /// Returns the group's watermark.
+    std::int64_t publish_group(std::uint64_t epoch, group_progress& progress,
+                               consumer_snapshot& into) {
+        const std::uint32_t id = progress.group;
+        group_state& group = groups_.at(id);
+        group.has_stream = progress.watermark.has_value();
+        close_until(id, group.has_stream ? closed_by(*progress.watermark) : run_.streams_closed);
+
+        summary next;
+        const std::optional<std::int64_t> held = send_windows(id, epoch, next.windows);
+        const bool holds_back = held || !run_.may_publish;
+        run_.holds_back = run_.holds_back || holds_back;
+        progress.is_unfinished = holds_back || (reads_stream_ && group.closed < end_of_time);
+
+        const bool sends = !next.windows.empty();
+        const bool has_changed = sends || group.is_summary_stale || tables_.has_changed_total(id);
+        if (run_.may_publish && (has_changed || progress.is_damaged)) {
+            next.total = tables_.total(id);
+            if (group.has_stream) next.streams_closed.assign({}, group.closed);
+            into.summaries[id] = std::move(next);
+            group.is_summary_stale = sends; // the next one must not repeat these windows
+        }
+        return (std::max)(held.value_or(group.closed), run_.watermark);
+    }
+    void close_until(std::uint32_t id, std::int64_t time) {
+        group_state& group = groups_.at(id);
+        if (time <= group.closed && (size_ == 0 || size_ == group.size)) return;
+        group.closed = (std::max)(group.closed, time);
+        group.size = size_ != 0 ? size_ : group.size;
+        group.is_summary_stale = true;
+        tables_.marks.put(id, 0, {group.size, group.closed});
+    }
+    /// Returns the start of the first closed window that has to wait.
+    std::optional<std::int64_t> send_windows(std::uint32_t id, std::uint64_t epoch,
+                                             typename summary::window_map& into) {
+        std::size_t sent = 0;
+        while (auto first = tables::first_until(tables_.open, id, groups_.at(id).closed)) {
+            auto& [key, part] = *first;
+            if (key.second <= run_.watermark) {
+                // Only a worker without windows lets the job's watermark pass a group's window.
+                log_(log_level::warning, "window_partial",
+                     window_name(key.first) + " lacks the part of key group " + std::to_string(id) +
+                         ", which a program without windows has owned meanwhile");
+            } else {
+                const std::size_t size = tables::size_of(part) + sizeof(key);
+                if (!run_.may_publish || !budget_.admits(id, epoch, sent, size)) return key.first;
+                sent += size;
+                into.merge(summary::window_map::lift(key, std::move(part)));
+            }
+            tables_.open.erase(id, key);
+        }
+        return std::nullopt;
+    }
+
+    tables tables_;
+    consumer_logger log_;
+    std::int64_t size_ = 0; ///< of a window in milliseconds; 0 without windows
+    handler on_window_;
+    bool reads_stream_ = false;
+    bool has_warned_of_handler_ = false;
+
+    summary_budget budget_;
+    generation_state run_;
+    std::map<std::uint32_t, group_state> groups_; ///< this worker's that have inputs
+
+    mutable std::mutex committed_guard_;
+    committed_value committed_;
+};
+
+/// A job without windows and totals.
+template <>
+class job_aggregates<std::monostate> {
+public:
+    using summary = std::monostate;
+    job_aggregates(stream::keyed_state&, const consumer_logger&) {}
+};
+
+} // namespace joinery::extras::detail
