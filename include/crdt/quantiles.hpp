@@ -14,7 +14,8 @@ namespace joinery::crdt {
 /// State      a quantile_sketch and its version for each replica.
 /// Join       replica by replica, the later version; of equal versions the greater bytes.
 /// Value      total(), the sketches combined, with the error of one: 1/128 of the quantile.
-/// Cost       add and its delta O(buckets), so add batches; reading O(replicas × buckets).
+/// Cost       add and its delta O(buckets), so add batches; insert O(log buckets), as the sketch's
+///            add; reading O(replicas × buckets).
 /// Source     Masson et al. 2019, DDSketch.
 class quantiles : public detail::replica_sketches<quantiles, quantile_sketch> {
 public:
@@ -24,6 +25,10 @@ public:
     /// Counts a number and returns the delta. Throws not_finite.
     quantiles add(replica_id self, double value) {
         return change(self, [&](quantile_sketch& own) { own.add(value); });
+    }
+    /// The same without the cost of a delta, for a state that is sent whole.
+    void insert(replica_id self, double value) {
+        change_in_place(self, [value](quantile_sketch& sketch) { sketch.add(value); });
     }
 
     /// See quantile_sketch.

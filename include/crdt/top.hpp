@@ -39,12 +39,31 @@ public:
             own.add(text);
         });
     }
+    /// The same without the cost of a delta, for a state that is sent whole.
+    void insert(replica_id self, std::string_view text) {
+        this->change_in_place(self, [text](top_sketch<K>& sketch) {
+            if (sketch.chosen_ == Counters)
+                sketch.add(text);
+            else
+                resize_and_add(sketch, text);
+        });
+    }
 
     /// See top_sketch.
     std::vector<std::pair<std::string, std::uint64_t>> value() const {
         return this->total().value();
     }
     std::string json() const { return this->total().json(); }
+
+private:
+    /// Handles the first string, and one after a change of `Counters`. Resizing may drop counts,
+    /// so it works on a copy in case the add throws.
+    [[gnu::noinline]] static void resize_and_add(top_sketch<K>& sketch, std::string_view text) {
+        top_sketch<K> resized = sketch;
+        resized.set_counters(Counters);
+        resized.add(text);
+        sketch = std::move(resized);
+    }
 };
 
 } // namespace detail
@@ -56,7 +75,8 @@ public:
 /// Join       replica by replica, the later version; of equal versions the greater bytes.
 /// Value      total(), the sketches combined in the order of their ids. Of N strings, a count is
 ///            never too high and at most N / (m + 1) too low.
-/// Cost       add and its delta O(m), so add batches; reading O(replicas × m).
+/// Cost       add and its delta O(m), so add batches; insert O(length) amortised; reading
+///            O(replicas × m).
 /// Source     Misra and Gries 1982; Agarwal et al. 2012, Mergeable summaries.
 template <std::size_t K>
 class top : public detail::top_sketches<top<K>, K, 0> {

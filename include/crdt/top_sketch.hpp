@@ -24,6 +24,9 @@ namespace joinery::crdt {
 
 namespace detail {
 
+template <class Self, std::size_t K, std::size_t Counters>
+class top_sketches;
+
 /// Appends a JSON string. A byte that is no UTF-8 becomes U+FFFD; so does NUL, which PostgreSQL's
 /// jsonb refuses.
 inline void append_json_string(std::string& out, std::string_view text) {
@@ -172,6 +175,9 @@ public:
     friend bool operator==(const top_sketch&, const top_sketch&) = default;
 
 private:
+    template <class, std::size_t, std::size_t>
+    friend class detail::top_sketches;
+
     using counts = detail::text_counts;
 
     /// Reads the chosen number of counters, if there is one, and returns how many follow.

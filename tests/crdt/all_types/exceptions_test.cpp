@@ -26,6 +26,7 @@
 #include <crdt/mv_register.hpp>
 #include <crdt/or_map.hpp>
 #include <crdt/or_set.hpp>
+#include <crdt/quantiles.hpp>
 #include <crdt/rw_set.hpp>
 #include <crdt/top.hpp>
 #include <crdt/two_p_set.hpp>
@@ -143,6 +144,37 @@ TEST_CASE("a top_sketch counts a string that it has without asking for memory") 
     const std::string text = item().name;
     seen.add(text);
     CHECK(allocations_of([&] { seen.add(text); }) == 0);
+}
+
+TEST_CASE("top and quantiles insert a value that they have without asking for memory") {
+    const auto check = [](auto state, const auto& value) {
+        for (const auto writer : {a, b}) state.insert(writer, value);
+        CHECK(allocations_of([&] { state.insert(a, value); }) == 0);
+    };
+    check(crdt::top<1>(), item().name);
+    check(crdt::sized_top<1, 12>(), item().name);
+    check(crdt::quantiles(), 1.5);
+}
+
+TEST_CASE("without memory an insert into top or quantiles changes no byte, and can be retried") {
+    const auto check = [](auto state, auto value_of) {
+        for (int n = 0; n < 40; ++n) {
+            const auto writer = n % 4 == 3 ? b : a;
+            const auto value = value_of(n);
+            auto added = state;
+            const auto insert = [&](auto& s) { s.insert(writer, value); };
+            for (std::size_t allowed = 0; runs_out(state, allowed, insert); ++allowed)
+                REQUIRE(wire::encode(state) == wire::encode(added));
+            added.add(writer, value);
+            REQUIRE(wire::encode(state) == wire::encode(added));
+        }
+    };
+    const auto text = [](int n) { return item(n).name; };
+    check(crdt::quantiles(), [](int n) { return n * 1.5; });
+    check(crdt::top<1>(), text);
+    crdt::sized_top<1, 12> larger;
+    for (int n = 100; n < 112; ++n) larger.add(a, text(n));
+    check(wire::decode<crdt::top<1>>(wire::encode(larger)), text);
 }
 
 TEST_CASE("a full sketch is written as one block, and an estimate is made once") {

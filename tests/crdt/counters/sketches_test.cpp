@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // quantiles and top, and the sketches that they are made of. Their laws are in laws_logs_test.cpp.
+#include <crdt/footprint.hpp>
 #include <crdt/json.hpp>
 #include <crdt/print.hpp>
 #include <crdt/quantiles.hpp>
@@ -74,7 +75,56 @@ crdt::quantiles slot_of_a(std::initializer_list<std::uint64_t> numbers, wire::er
     return made;
 }
 
+// Gives two copies of a state the same values, one by add and one by insert.
+template <class S, class Draw>
+void check_insert(const S& before, std::uint64_t seed, Draw draw) {
+    INFO("seed ", seed);
+    rng random(seed);
+    S added = before;
+    S inserted = before;
+    for (int n = 0; n < 300; ++n) {
+        const crdt::replica_id writer{1 + random.below(3)};
+        const auto value = draw(seed % 3, random);
+        const S earlier = inserted;
+        added.add(writer, value);
+        inserted.insert(writer, value);
+        REQUIRE(wire::encode(inserted) == wire::encode(added));
+        REQUIRE(inserted == added);
+        REQUIRE(crdt::join(earlier, inserted) == inserted);
+        REQUIRE(!crdt::leq(inserted, earlier));
+    }
+}
+
 } // namespace
+
+TEST_CASE("insert leaves the bytes that add leaves, also in a top list of another size") {
+    for (std::uint64_t seed = 1; seed <= 3; ++seed) {
+        check_insert(crdt::quantiles(), seed, measurement);
+        check_insert(crdt::top<1>(), seed, request);
+        crdt::sized_top<1, 30> large;
+        for (int n = 0; n < 60; ++n) large.add(a, std::to_string(n * n % 41));
+        check_insert(large, seed, request);
+        check_insert(wire::decode<crdt::top<1>>(wire::encode(large)), seed, request);
+        check_insert(wire::decode<crdt::sized_top<1, 10>>(wire::encode(large)), seed, request);
+    }
+}
+
+TEST_CASE("a footprint shows that a delta lacks an insert") {
+    const auto check = [](auto state, auto value) {
+        using state_type = decltype(state);
+        for (const auto writer : {a, a, b}) {
+            const crdt::footprint<state_type> before_insert(state, a);
+            state.insert(writer, value);
+            CHECK(!before_insert.explains(state, {}));
+            const crdt::footprint<state_type> before_add(state, a);
+            const auto delta = state.add(c, value);
+            CHECK(before_add.explains(state, delta));
+            CHECK(!before_insert.explains(state, delta));
+        }
+    };
+    check(crdt::quantiles(), 1.0);
+    check(crdt::top<3>(), "x");
+}
 
 TEST_CASE("every quantile of three replicas is within 1/128 of the exact one") {
     double worst = 0;
@@ -330,6 +380,8 @@ TEST_CASE("bytes that no sketch writes are refused, and the greatest counts do n
     slot_of_a({most / 2 + 1, 0}, errc::bad_value);
     auto exhausted = slot_of_a({most / 2, 0});
     CHECK_THROWS_AS(exhausted.add(a, 1), crdt::counter_exhausted);
+    CHECK_THROWS_AS(exhausted.insert(a, 1), crdt::counter_exhausted);
+    CHECK(exhausted == slot_of_a({most / 2, 0}));
     CHECK(exhausted.count() == 0);
 }
 
@@ -339,8 +391,10 @@ TEST_CASE("quantiles refuse NaN, infinities and a rank outside 0 to 1, and stay 
     ratios.add(a, 5);
     const auto before = wire::encode(ratios);
     for (const double wrong : {limits::quiet_NaN(), limits::infinity(), -limits::infinity()}) {
-        for (const auto writer : {a, b})
+        for (const auto writer : {a, b}) {
             CHECK_THROWS_AS(ratios.add(writer, wrong), crdt::not_finite);
+            CHECK_THROWS_AS(ratios.insert(writer, wrong), crdt::not_finite);
+        }
         CHECK_THROWS_AS(quantile_sketch().add(wrong), crdt::not_finite);
     }
     CHECK(wire::encode(ratios) == before);

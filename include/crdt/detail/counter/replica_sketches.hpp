@@ -71,9 +71,9 @@ public:
     }
 
     /// See crdt::footprint.
-    gauge footprint(replica_id self) const { return this->slots_.footprint(self); }
+    gauge footprint(replica_id self) const { return {this->slots_.footprint(self)[0], inserts_}; }
     bool explains(const gauge& earlier, const Self& delta, replica_id self) const {
-        return this->slots_.explains(earlier, delta.slots_, self);
+        return inserts_ == earlier[1] && this->slots_.explains(earlier, delta.slots_, self);
     }
 
     Self next_piece(piece_cursor& at) const { return this->lift(this->slots_.next_piece(at)); }
@@ -90,7 +90,9 @@ public:
         return this->lift(std::move(moved));
     }
 
-    friend bool operator==(const replica_sketches&, const replica_sketches&) = default;
+    friend bool operator==(const replica_sketches& a, const replica_sketches& b) {
+        return a.slots_ == b.slots_;
+    }
 
 protected:
     /// Calls f(Sketch&) for the replica's own sketch and returns the delta. If anything throws,
@@ -107,9 +109,36 @@ protected:
         }));
     }
 
+    /// Leaves the state that change(self, f) leaves, without a delta or a copy. If f throws, it
+    /// must not have changed the sketch.
+    template <class F>
+    void change_in_place(replica_id self, F f) {
+        // The map lends its values only to calls that build a delta, so this bypasses it.
+        if (auto* found = const_cast<slot*>(this->slots_.find(self))) {
+            if (found->version == slot::last_version) throw counter_exhausted();
+            f(found->sketch);
+            ++found->version;
+        } else {
+            add_slot(self, f);
+        }
+        ++inserts_;
+    }
+
 private:
     using slot = sketch_slot<Sketch>;
     using slot_map = g_map<replica_id, slot>;
+
+    template <class F>
+    [[gnu::noinline]] void add_slot(replica_id self, F f) {
+        this->slots_.update(self, self, [&](slot& fresh, replica_id) {
+            f(fresh.sketch);
+            fresh.version = 1;
+            return slot{};
+        });
+    }
+
+    /// Counts the changes that no delta has, for footprint(). It is no part of the value.
+    std::uint64_t inserts_ = 0;
 };
 
 } // namespace joinery::crdt::detail
