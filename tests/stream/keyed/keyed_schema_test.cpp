@@ -399,4 +399,21 @@ TEST_CASE("any bytes as a layout or as the marker of a drop are read or refused"
     CHECK((refused > 0 && refused < 400));
 }
 
+TEST_CASE_FIXTURE(versions, "a table can be reopened as an ordered table, and scanned") {
+    run<int>([](const auto& table) {
+        for (const int key : {300, -7, 5, 0, 2}) table.put(0, key, 10 * key);
+    });
+    run<int>([](const auto& table) { table.erase(0, 5); });
+
+    stream::keyed_state state;
+    const auto ordered = state.ordered_table<int, int>(1);
+    restore(state);
+    std::vector<int> keys;
+    ordered.scan(0, {}, {}, [&](int key, int value) {
+        CHECK(value == 10 * key);
+        keys.push_back(key);
+    });
+    CHECK(keys == std::vector{-7, 0, 2, 300});
+}
+
 } // namespace keyed_schema_test
