@@ -188,8 +188,8 @@ CHECKPOINTER: Tables = {
 }
 
 
-def by_share(*patterns: str) -> Line:
-    return each(patterns[0], SHARES, *patterns[1:])
+def by_share(pattern: str) -> Line:
+    return each(pattern, SHARES)
 
 
 def beside_streams(row: str) -> Line:
@@ -199,21 +199,15 @@ def beside_streams(row: str) -> Line:
 KEYED_JOBS = ("a join's buffer", "a queue", "sessions with timers", "deduplication")
 KEYED_STATE: Tables = {
     "whole groups": each("whole groups, 1 % of the {}: written over changed", ("groups", "keys")),
-    "bytes written over bytes changed": by_share(
-        "{} uniform: objects' bytes written, over changed",
-        "{} uniform: heads' bytes written, over changed",
-    ),
-    "bytes stored over live": by_share(
-        "{} uniform: most bytes stored, over live", "{}: stored over live, after erasing 90 %"
-    ),
-    "bytes read over": by_share(
-        "{}: a death, bytes read over moved", "{}: a join, bytes read over moved"
-    ),
+    "bytes of objects": by_share("{} uniform: objects' bytes written, over changed"),
+    "bytes of heads": by_share("{} uniform: heads' bytes written, over changed"),
+    "most bytes stored": by_share("{} uniform: most bytes stored, over live"),
+    "the same after erasing": by_share("{}: stored over live, after erasing 90 %"),
+    "bytes read after a death": by_share("{}: a death, bytes read over moved"),
+    "the same at a join": by_share("{}: a join, bytes read over moved"),
     "`seal`": by_share("{} uniform: seal, over that pause"),
-    "update rate": by_share(
-        "{} uniform: update rate in memory, over a bare map",
-        "{} uniform: update rate on RocksDB, over bare calls",
-    ),
+    "in memory, over a bare": by_share("{} uniform: update rate in memory, over a bare map"),
+    "on RocksDB, over its": by_share("{} uniform: update rate on RocksDB, over bare calls"),
     "a record's CPU time in a run": each("{} in memory: a run ten times as long", KEYED_JOBS),
     "those jobs on RocksDB": each("{} on RocksDB: a run ten times as long", KEYED_JOBS),
     "resident growth at": each(
