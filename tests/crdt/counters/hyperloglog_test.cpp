@@ -106,6 +106,11 @@ TEST_CASE("strings are hashed by their canonical bytes") {
     CHECK(std::abs(s.value() - 500) < 15);
 }
 
+TEST_CASE("a string of any length has the hash of its encoding") {
+    for (std::string text; text.size() < 300; text += static_cast<char>(text.size()))
+        CHECK(crdt::detail::hash_of(text) == wire::content_hash64(wire::encode_nested(text)));
+}
+
 TEST_CASE("the error is that of the theory at any number of elements") {
     struct row {
         std::uint64_t elements, trials;

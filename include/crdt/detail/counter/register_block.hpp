@@ -6,14 +6,26 @@
 #include "../container/chunk_bits.hpp"
 
 #include <array>
+#include <bit>
 #include <cmath>
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
 #include <cstring>
 #include <span>
+#include <string>
 
 namespace joinery::crdt::detail {
+
+/// The length of such a string takes one byte.
+inline constexpr std::size_t max_short_text = 127;
+
+inline std::uint64_t hash_of_short_text(const std::string& text) {
+    std::array<std::byte, 1 + max_short_text> bytes;
+    bytes[0] = static_cast<std::byte>(text.size());
+    std::memcpy(&bytes[1], text.data(), text.size());
+    return wire::content_hash64(std::span(bytes).first(1 + text.size()));
+}
 
 /// The content hash of a value's canonical bytes; those of the frequent types need no buffer that
 /// grows.
@@ -25,6 +37,8 @@ std::uint64_t hash_of(const T& value) {
         const std::size_t n = wire::store_varint(bytes.data(), value);
         return wire::content_hash64(std::span(bytes).first(n));
     } else {
+        if constexpr (std::same_as<T, std::string>)
+            if (value.size() <= max_short_text) return hash_of_short_text(value);
         wire::writer w;
         wire::put(w, value);
         return wire::content_hash64(w.bytes());
@@ -104,12 +118,13 @@ public:
         w.u8(occupied_);
         if (dense()) return w.raw(std::as_bytes(std::span(bits_)));
         const auto all = ranks();
-        for (std::size_t i = 0; i < size; ++i) {
-            if (all[i] == 0) continue;
-            const auto item = static_cast<unsigned>(i << planes) | all[i];
-            w.u8(static_cast<std::uint8_t>(item & 0xffU));
-            w.u8(static_cast<std::uint8_t>(item >> 8U));
+        std::array<std::uint16_t, size> items;
+        std::size_t count = 0;
+        for (std::uint64_t left = any(load()); left != 0; left &= left - 1) {
+            const auto offset = static_cast<std::size_t>(std::countr_zero(left));
+            items[count++] = static_cast<std::uint16_t>(offset << planes | all[offset]);
         }
+        w.array(std::span<const std::uint16_t>(items).first(count));
     }
 
     /// Fails on ranks above `max_rank`, on an empty block and on any but the canonical form.
