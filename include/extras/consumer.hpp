@@ -153,6 +153,7 @@ private:
     }
     void fail(std::string reason) {
         loop_.fail(std::move(reason));
+        this->close_queries(); // the program may never step again
         writes_ = writes_to(state_);
         next_report_ = {};
     }

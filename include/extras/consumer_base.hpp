@@ -2,8 +2,8 @@
 #pragma once
 
 #include "../crdt/replica_id.hpp"
-#include "../stream/detail/keyed/committed_reads.hpp"
 #include "../stream/keyed_state.hpp"
+#include "../stream/outbox.hpp"
 #include "consumer_options.hpp"
 #include "detail/runtime/consumer/consumer_loop.hpp"
 #include "detail/runtime/consumer/job_aggregates.hpp"

@@ -61,6 +61,7 @@ public:
           sink_keys_(std::move(from.sink_keys_)),
           clock_(from.clock_),
           is_clock_set_(from.is_clock_set_),
+          ahead_(options.ahead),
           checkpoints_(std::move(from.commit_)),
           worker_(*this, options) {}
     consumer_driver(const consumer_driver&) = delete;
@@ -85,7 +86,9 @@ public:
     /// Handles all records, timers and windows that are due. Nothing is committed.
     void run() {
         if (!worker_.inner_loop().has_started()) start();
-        follow_records();
+        if (!is_clock_set_) follow_records();
+        worker_.inner_loop().set_ahead(is_clock_set_ ? ahead_
+                                                     : stream::end_of_time.time_since_epoch());
         try {
             // A turn without work may still have ended a restore.
             for (int idle_turns = 0; idle_turns < 2 && !worker_.inner_loop().has_exited();) {
@@ -128,7 +131,7 @@ public:
     /// The clock. Until set_clock() it follows the timestamps that are pushed, as if each record
     /// came without delay, and before the first one it shows 1970.
     stream::timestamp now() const { return clock_.value_or(stream::timestamp()); }
-    /// From now on only the test moves the clock.
+    /// From now on only the test moves the clock, and the option `ahead` applies.
     void set_clock(stream::timestamp time) {
         is_clock_set_ = true;
         move_clock(time);
@@ -187,7 +190,6 @@ private:
         run();
     }
     void follow_records() {
-        if (is_clock_set_) return;
         for (const auto& log : logs_)
             if (log->latest > clock_) move_clock(*log->latest);
     }
@@ -224,6 +226,7 @@ private:
 
     std::optional<stream::timestamp> clock_;
     bool is_clock_set_;
+    std::chrono::milliseconds ahead_;
     steady_time steady_now_;
 
     std::uint32_t key_groups_ = 0;

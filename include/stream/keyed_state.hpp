@@ -4,6 +4,7 @@
 #include "../containers/bindings.hpp"
 #include "checkpointer_events.hpp"
 #include "detail/keyed/block_store.hpp"
+#include "detail/keyed/committed_reads.hpp"
 #include "detail/keyed/state_core.hpp"
 #include "detail/keyed/table_id.hpp"
 #include "expiring_table.hpp"

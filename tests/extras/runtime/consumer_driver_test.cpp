@@ -79,6 +79,20 @@ TEST_CASE("a driver continues another's checkpoint, and refuses a table of anoth
     CHECK_THROWS_AS(third.run(), stream::keyed_state_error);
 }
 
+TEST_CASE("a record is too far ahead only of a clock that the test has set") {
+    driver test;
+    auto& clicks = test.topic(1);
+    test.loop().read("clicks", clicks, [](const consumer_record&) {},
+                     {.time_of = [](const stream::message&) { return noon; }});
+    clicks.push(0, {});
+    test.commit();
+    CHECK(test.dead_letters().empty());
+    test.set_clock(noon - 2h);
+    clicks.push(0, {});
+    test.commit();
+    CHECK(test.dead_letters().size() == 1);
+}
+
 TEST_CASE("a query sees only what is committed") {
     counter job;
     CHECK(!job.loop.query(job.counts, 3, "anna").get().is_here);

@@ -87,6 +87,16 @@ TEST_CASE_FIXTURE(consumer_job, "the queue of queries is bounded, and none outla
     CHECK(std::ranges::none_of(answers, [](auto& each) { return each.get().is_here; }));
 }
 
+TEST_CASE_FIXTURE(consumer_job, "no query waits for a loop whose step has thrown") {
+    clicks.all[0].records = {{1, "a"}};
+    consumer_worker one(*this);
+    one.loop.read("clicks", clicks, [](const auto&) { throw std::domain_error("a bug"); });
+    one.start();
+    CHECK_THROWS_AS(one.reaches([] { return false; }), std::domain_error);
+    const auto answer = std::async([&] { return one.loop.query(one.counts, 0, "a"); }).get();
+    CHECK(answer.wait_for(0s) == std::future_status::ready);
+}
+
 TEST_CASE_FIXTURE(consumer_job, "queries are answered while the outbox is full") {
     delivery.max_undelivered_bytes = 1;
     sink.refuses_commits = true;

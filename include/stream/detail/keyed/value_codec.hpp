@@ -85,7 +85,7 @@ field_coverage list_fields(std::set<std::uint32_t>& into, std::uint32_t path) {
                                  "and include <cereal/types/chrono.hpp>");
         static_assert(traits::cereal_writes<T>,
                       "a stream::timestamp or another type of std::chrono has no encoding until "
-                      "you include <cereal/types/chrono.hpp>");
+                      "you include <cereal/types/chrono.hpp>, after Joinery's headers");
     } else {
         static_assert(
             IsInField || std::is_empty_v<T> || traits::kind_of<T>() != wire::fnv1a("struct"),

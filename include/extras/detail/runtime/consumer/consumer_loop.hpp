@@ -76,6 +76,7 @@ public:
     virtual void add_clock_timers(consumer_timers timers) = 0;
     virtual void add_period(std::chrono::milliseconds period,
                             std::function<void(std::uint32_t group)> f) = 0;
+    virtual void set_ahead(std::chrono::milliseconds ahead) = 0;
     /// These become dead letters, and no handler gets them.
     virtual void reject_records(record_list records) = 0;
     /// Throws stream::source_failure if a topic has no partition yet.

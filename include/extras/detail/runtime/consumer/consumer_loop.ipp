@@ -72,6 +72,7 @@ public:
                 "a period is 1 ms to 100 years");
         add_clock_timers(periodic_timers(context_, period, std::move(f)));
     }
+    void set_ahead(std::chrono::milliseconds ahead) override { context_.options.ahead = ahead; }
     void reject_records(record_list records) override {
         for (const auto& each : records) {
             const std::string_view input = each.first;

@@ -1,15 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../../../crdt/lattice.hpp"
 #include "../../../../stream/checkpointer_events.hpp"
-#include "../../../../stream/detail/checkpointer/summaries.hpp"
+#include "../../../../wire/codec.hpp"
 
-#include <algorithm>
+#include <concepts>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
 #include <map>
 #include <optional>
+#include <stdexcept>
 #include <string>
 #include <utility>
 #include <variant>
@@ -37,8 +39,7 @@ struct local_checkpoint {
 /// once. It has neither store nor clock.
 template <class Summary>
 class local_checkpointer {
-    using bytes = local_checkpoint::bytes;
-    using codec = stream::detail::checkpointing::summaries<Summary>;
+    static constexpr bool has_summary = !std::same_as<Summary, std::monostate>;
 
 public:
     using snapshot = stream::checkpoint_snapshot<Summary>;
@@ -57,7 +58,7 @@ public:
 
     void begin_generation(std::uint32_t key_groups) {
         key_groups_ = key_groups;
-        stream::checkpoint_restore<bytes> restore;
+        stream::checkpoint_restore<Summary> restore;
         restore.generation = restore.token = ++stored_.generation;
         restore.epoch = stored_.epoch;
         restore.members = {{"driver", ""}};
@@ -71,7 +72,8 @@ public:
             restore.journals[group] = journal.about;
         }
         parts_.clear();
-        events_ = {codec::decode(std::move(restore))};
+        events_.clear();
+        events_.emplace_back(std::move(restore));
     }
     void begin_epoch(stream::epoch_kind kind) {
         kind_ = kind;
@@ -88,13 +90,13 @@ public:
         }
     }
     std::optional<stream::checkpoint_part> poll_part(std::uint64_t) { return pop(parts_); }
-    void submit(std::uint64_t generation, std::uint64_t epoch, snapshot typed) {
-        auto state = codec::encode(std::move(typed));
+    void submit(std::uint64_t generation, std::uint64_t epoch, snapshot state) {
         stored_.epoch = epoch;
         stored_.inputs = std::move(state.inputs);
         if (state.watermark) stored_.watermark = state.watermark;
-        for (auto& [group, summary] : state.summaries)
-            stored_.summaries[group] = std::move(summary);
+        if constexpr (has_summary)
+            for (const auto& [group, summary] : state.summaries)
+                stored_.summaries[group] = wire::encode(summary);
         for (const auto& [group, append] : state.journals) {
             auto& [about, content] = stored_.journals.at(group);
             const auto trimmed = static_cast<std::ptrdiff_t>(append.begin - about.begin);
@@ -102,8 +104,8 @@ public:
             content.insert(content.end(), append.bytes.begin(), append.bytes.end());
             about.append(epoch, append.bytes, append.begin);
         }
-        events_.emplace_back(codec::decode(stream::checkpoint_committed<bytes>{
-            generation, epoch, kind_, state.watermark, merged_summary()}));
+        events_.emplace_back(stream::checkpoint_committed<Summary>{
+            generation, epoch, kind_, state.watermark, merged_summary()});
     }
     void confirm_restore(std::uint64_t) {}
     void confirm_commit(std::uint64_t, std::uint64_t epoch) {
@@ -127,10 +129,16 @@ private:
         queue.pop_front();
         return first;
     }
-    bytes merged_summary() const {
-        std::vector<const bytes*> all;
-        for (const auto& each : stored_.summaries) all.push_back(&each.second);
-        return codec::merge(all);
+    Summary merged_summary() const {
+        Summary all{};
+        for ([[maybe_unused]] const auto& each : stored_.summaries) {
+            if constexpr (has_summary)
+                crdt::merge(all, wire::decode<Summary>(each.second));
+            else
+                throw std::runtime_error("consumer_driver: the checkpoint has totals, and this "
+                                         "program has none");
+        }
+        return all;
     }
 
     local_checkpoint stored_;
