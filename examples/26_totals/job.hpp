@@ -4,7 +4,7 @@
 #include <joinery/crdt/g_counter.hpp>
 #include <joinery/crdt/hyperloglog.hpp>
 #include <joinery/crdt/top.hpp>
-#include <joinery/extras/consumer.hpp>
+#include <joinery/extras/consumer_base.hpp>
 
 #include <cereal/types/chrono.hpp> // for the timestamp in a row
 

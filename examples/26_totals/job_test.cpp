@@ -7,16 +7,12 @@
 #define DOCTEST_CONFIG_IMPLEMENT_WITH_MAIN
 #include <doctest/doctest.h>
 
-// The consumer rejects records that are far ahead of its clock.
-constexpr std::chrono::sys_days next_day = 2024y / 5 / 2;
-
 extras::test_record click(const std::string& time, const char* user, const char* page) {
     return {.headers = {{"at", "2024-05-01 " + time}, {"user", user}, {"page", page}}};
 }
 
 TEST_CASE("a minute has the clicks of all partitions, once, also after a crash") {
     extras::consumer_driver<minute_row, totals> test;
-    test.set_clock(next_day);
     auto& clicks = test.topic(2);
     define_job(test.loop(), test.state(), test.output(), clicks);
 
@@ -36,7 +32,6 @@ TEST_CASE("a minute has the clicks of all partitions, once, also after a crash")
 
 TEST_CASE("a minute waits for the slowest partition, and then takes no more clicks") {
     extras::consumer_driver<minute_row, totals> test;
-    test.set_clock(next_day);
     auto& clicks = test.topic(2);
     const auto counts = define_job(test.loop(), test.state(), test.output(), clicks);
 

@@ -5,6 +5,8 @@
 
 #include "job.hpp"
 
+#include <joinery/extras/host.hpp>
+
 #ifdef WITH_KAFKA
 #include <joinery/extras/csv.hpp>
 #include <joinery/extras/kafka/kafka_sink.hpp>

@@ -4,6 +4,7 @@
 #include "job.hpp"
 #include "kafka.hpp"
 
+#include <joinery/extras/consumer.hpp>
 #include <joinery/extras/csv.hpp>
 #include <joinery/extras/kafka_partition.hpp>
 #include <joinery/extras/sqlite/sqlite.hpp>
@@ -31,7 +32,8 @@ void add_routes(httplib::Server& http, auto& loop, auto counts, std::uint32_t pa
 
 void run(extras::host& host, auto& clicks, auto open_sink, auto write_row) {
     stream::keyed_state state;
-    extras::threaded_outbox<minute_row> output(host, state, open_sink, write_row);
+    extras::threaded_outbox<minute_row> output(host, state, open_sink, write_row,
+                                               {.shares_transactions = true});
     extras::consumer<minute_row, totals> loop(host, state, output, {.delay = 5s});
     const auto counts = define_job(loop, state, output, clicks);
 

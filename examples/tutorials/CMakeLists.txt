@@ -7,16 +7,19 @@ project(tutorials LANGUAGES CXX)
 add_subdirectory(joinery)
 
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY "${PROJECT_SOURCE_DIR}") # where the tutorials run them
-file(GLOB sources CONFIGURE_DEPENDS RELATIVE "${PROJECT_SOURCE_DIR}" *.cpp)
+file(GLOB sources CONFIGURE_DEPENDS RELATIVE "${PROJECT_SOURCE_DIR}" *.cpp clicks/*.cpp)
 
 if("carts.cpp" IN_LIST sources)
   add_executable(carts carts.cpp)
   target_link_libraries(carts PRIVATE joinery::precompiled joinery::compiled_gossip)
 endif()
 
-if("guests.cpp" IN_LIST sources)
+if("guests.cpp" IN_LIST sources OR "clicks/main.cpp" IN_LIST sources)
   find_package(PkgConfig REQUIRED)
   pkg_check_modules(httplib REQUIRED IMPORTED_TARGET cpp-httplib)
+endif()
+
+if("guests.cpp" IN_LIST sources)
   add_executable(guests guests.cpp)
   target_link_libraries(guests PRIVATE
     joinery::precompiled joinery::compiled_host PkgConfig::httplib)
@@ -34,4 +37,13 @@ if("worker.cpp" IN_LIST sources)
   target_link_libraries(worker PRIVATE
     joinery::precompiled_checkpointer joinery::compiled_checkpointer joinery::compiled_host
     joinery::sqlite)
+endif()
+
+if("clicks/main.cpp" IN_LIST sources)
+  add_executable(totals clicks/main.cpp)
+  target_link_libraries(totals PRIVATE
+    joinery::precompiled_checkpointer joinery::compiled_checkpointer joinery::compiled_connectors
+    joinery::compiled_host joinery::sqlite joinery::zlib PkgConfig::httplib)
+  add_executable(totals_test clicks/job_test.cpp)
+  target_link_libraries(totals_test PRIVATE joinery::joinery joinery::compiled_checkpointer)
 endif()

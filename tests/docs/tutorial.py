@@ -3,7 +3,8 @@
 
 The page's `sh` blocks run in one shell, in an empty folder beside the checkout. Each must print the
 `text` block that follows it, or nothing. PROGRAM is the page's example, already built, and replaces
-the call of g++. Without it, the page's own command compiles the example.
+the call of g++. Without it, the page's own command compiles the example. For an example that is a
+folder, PROGRAM is its main.cpp, and PROGRAM_test its job_test.cpp.
 """
 import contextlib
 import os
@@ -33,8 +34,12 @@ eventually() {
 PREBUILT = """program=$1
 g++() {
     while [ "$2" != -o ]; do shift; done
-    cmp "$1" "joinery/examples/${program##*joinery_example_}.cpp"
-    ln -s "$program" "$3"
+    example=joinery/examples/${program##*joinery_example_}
+    case $1 in
+        */main.cpp) diff -r "${1%/*}" "$example"; ln -s "$program" "$3" ;;
+        */job_test.cpp) diff -r "${1%/*}" "$example"; ln -s "${program}_test" "$3" ;;
+        *) cmp "$1" "$example.cpp"; ln -s "$program" "$3" ;;
+    esac
 }
 """
 
@@ -59,7 +64,8 @@ def script_of(page):
         sys.exit("a tutorial shows output, each block directly after its commands")
     script = ""
     for commands, output in steps:
-        how = "eventually" if commands.startswith("sqlite3") else "check"  # a job takes a moment
+        reads_job = commands.startswith(("sqlite3", "curl -sL"))  # a job takes a moment
+        how = "eventually" if reads_job else "check"
         script += shlex.join([how, commands, output]) + "\n"
     return script + "wait\n"  # the page stops what it starts
 

@@ -26,7 +26,7 @@ endforeach()
 add_test(NAME package.precompiled COMMAND "${CMAKE_COMMAND}" "-DPREFIX=${prefix}"
   "-DBUILD=${build}/precompiled" "-DGENERATOR=${CMAKE_GENERATOR}"
   "-DCOMPILER=${CMAKE_CXX_COMPILER}" -P "${here}/precompiled.cmake")
-joinery_missing(missing joinery::asio joinery::sqlite joinery::zlib)
+joinery_missing(missing joinery::asio joinery::sqlite joinery::zlib joinery_httplib)
 if(missing)
   joinery_skip(package.tutorials "it needs ${missing}")
 else()

@@ -19,7 +19,10 @@ cp joinery/examples/08_two_engines.cpp carts.cpp
 
 cp joinery/examples/22_sales_job.cpp sales.cpp
 cp joinery/examples/23_checkpointer.cpp worker.cpp
+cp -r joinery/examples/26_totals clicks
 "$cmake" --build build -j 1 --target carts
 "$cmake" --build build --target help >targets.txt
 grep -w sales targets.txt
 grep -w worker targets.txt
+grep -w totals targets.txt
+grep -w totals_test targets.txt

@@ -53,7 +53,7 @@ endfunction()
 
 check_all_blocks(README.md)
 check_unbroken(README.md "Checkpoint aggregation" 26_totals/job.hpp)
-foreach(tutorial first-steps checkpoint-aggregation first-service first-job)
+foreach(tutorial first-steps first-consumer checkpoint-aggregation first-service first-job)
   check_all_blocks(docs/start/${tutorial}.md)
 endforeach()
 check_all_blocks(docs/guides/presence.md)
