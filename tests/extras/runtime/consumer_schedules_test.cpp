@@ -10,12 +10,12 @@ namespace consumer_schedules_test {
 
 using namespace consumer_simulation;
 
-void play(schedule& w, std::uint64_t seed) {
+void play(schedule& w, std::size_t lasting_fault) {
     w.play_passing_faults(20s);
     w.expect_progress(5s, w.output_bound());
     for (const char* event : {"input_stopped", "input_stalled", "sink_failed"})
         expect(!w.shows(event, ""), "a sound job has a problem");
-    const auto& [name, play_lasting] = lasting_faults[seed % lasting_faults.size()];
+    const auto& [name, play_lasting] = lasting_faults.at(lasting_fault);
     w.log("lasting:", name);
     play_lasting(w);
 }
@@ -25,16 +25,20 @@ std::uint64_t from_environment(const char* name, std::uint64_t otherwise) {
     return given != nullptr ? std::stoull(given) : otherwise;
 }
 
-TEST_CASE("under random faults rows are exact, and come in time or /status says why not") {
+/// Returns how often each thing has happened, or nothing if the schedules were only a sample.
+std::optional<counters> play_all(unsigned full_count, bool has_aggregates) {
     const std::uint64_t first = from_environment("JOINERY_SEED", 0);
-    const std::uint64_t usual =
-        std::getenv("JOINERY_SEED") != nullptr ? 1 : std::max(joinery_test::share_of(100U), 3U);
+    const std::uint64_t usual = std::getenv("JOINERY_SEED") != nullptr
+                                    ? 1
+                                    : std::max(joinery_test::share_of(full_count), 3U);
     const std::uint64_t count = from_environment("JOINERY_SCHEDULES", usual);
     counters seen;
     for (std::uint64_t seed = first; seed < first + count; ++seed) {
-        schedule w(seed);
+        const aggregates when =
+            seed % 3 == 1 ? aggregates::after_a_rollout : aggregates::from_the_start;
+        schedule w(seed, has_aggregates ? when : aggregates::never);
         try {
-            play(w, seed);
+            play(w, seed % (lasting_faults.size() - (has_aggregates ? 0 : 1)));
         } catch (const std::exception& wrong) {
             FAIL_CHECK("JOINERY_SEED=" << seed << " " << std::string(wrong.what()) << ", at "
                                        << w.now().count() << " ms");
@@ -42,7 +46,13 @@ TEST_CASE("under random faults rows are exact, and come in time or /status says 
         for (const auto& [what, times] : w.seen) seen[what] += times;
         seen["row"] += w.sink.rows;
     }
-    if (count < 100) return;
+    return count >= full_count ? std::optional(seen) : std::nullopt;
+}
+
+TEST_CASE("under random faults rows are exact, and come in time or /status says why not") {
+    std::optional<counters> played = play_all(100, false);
+    if (!played) return;
+    counters& seen = *played;
     MESSAGE(seen["row"] << " rows, " << seen["timer"] << " of them from timers");
     for (const std::string what : {"kill",
                                    "rescale",
@@ -70,9 +80,50 @@ TEST_CASE("under random faults rows are exact, and come in time or /status says 
         CHECK_MESSAGE(seen[what] > 0, what);
 }
 
+TEST_CASE(
+    "windows, totals, queries and timers by the clock are exact through faults and rollbacks") {
+    std::optional<counters> played = play_all(33, true);
+    if (!played) return;
+    counters& seen = *played;
+    MESSAGE(seen["window"] << " windows, " << seen["query"] << " answers, "
+                           << seen["completed rollback"] << " rollbacks");
+    for (const std::string what : {"kill",
+                                   "rescale",
+                                   "freeze",
+                                   "store outage",
+                                   "sink outage",
+                                   "broker outage",
+                                   "rates outage",
+                                   "slow handlers",
+                                   "upgrade",
+                                   "downgrade",
+                                   "canary",
+                                   "adoption",
+                                   "worker stopped by the summary",
+                                   "rollback of the watermark",
+                                   "obsolete row",
+                                   "damage found",
+                                   "a day's backlog",
+                                   "summary near its budget",
+                                   "new partition with old records",
+                                   "closed window in a new key group",
+                                   "window's part from a group without a stream",
+                                   "windows wait, and /status says why",
+                                   "window",
+                                   "running total",
+                                   "query",
+                                   "query for another worker",
+                                   "query without an owner",
+                                   "timer by the clock",
+                                   "period",
+                                   "accepted loss",
+                                   "logged handler_failed"})
+        CHECK_MESSAGE(seen[what] > 0, what);
+}
+
 TEST_CASE("one seed gives the same rows at the same times") {
     const auto trace_of = [](std::uint64_t seed) {
-        schedule w(seed);
+        schedule w(seed, aggregates::from_the_start);
         w.play_passing_faults(3s + 1s * joinery_test::share_of(20));
         return w.sink.trace;
     };

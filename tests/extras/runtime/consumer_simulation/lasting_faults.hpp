@@ -146,8 +146,18 @@ inline void poison_record(schedule& w) {
     w.finish();
 }
 
-/// A sample plays the first three.
-inline const std::array<std::pair<const char*, void (*)(schedule&)>, 10> lasting_faults{{
+/// Without new records nothing is rewritten by chance, so only a repair helps.
+inline void lost_checkpoint(schedule& w) {
+    w.writers.stop();
+    w.run_for(2 * w.output_bound());
+    w.lose_objects(1, forever);
+    w.await(20s, "a damaged checkpoint is not repaired", [&] { return w.is_checkpoint_whole(); });
+    for (const std::size_t node : w.running()) w.restart(node);
+    w.finish();
+}
+
+/// A sample plays the first three. Only a job with aggregates plays the last.
+inline const std::array<std::pair<const char*, void (*)(schedule&)>, 11> lasting_faults{{
     {"poison record", poison_record},
     {"recreated topic", recreated_topic},
     {"quiet stream", quiet_stream},
@@ -158,6 +168,7 @@ inline const std::array<std::pair<const char*, void (*)(schedule&)>, 10> lasting
     {"open transaction", open_transaction},
     {"broker away", broker_away},
     {"sink away", sink_away},
+    {"lost checkpoint", lost_checkpoint},
 }};
 
 } // namespace consumer_simulation

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "job.hpp"
+#include "ledger.hpp"
 
 #include <stream/live_step.hpp>
 
@@ -11,7 +11,7 @@ namespace consumer_simulation {
 /// their order against the topics. A key group is one partition of each topic.
 class oracle {
 public:
-    oracle(stage& on, job& its) : on_(on), job_(its) {}
+    oracle(stage& on, job& its, ledger& commits) : on_(on), job_(its), commits_(commits) {}
 
     std::uint64_t rows = 0;
     std::uint64_t trace = 0; ///< digests each row and its time
@@ -20,23 +20,47 @@ public:
 
     template <class Row>
     stream::sink_key perform(const stream::live_step<Row>& step) {
-        group& its = groups_[step.slot.index()];
-        if (step.kind != stream::step_kind::commit || its.key != step.from) return its.key;
+        const std::uint32_t id = step.slot.index();
+        stream::sink_key& key = keys_[id];
+        if (step.kind != stream::step_kind::commit || key != step.from) return key;
         for (const stream::dead_letter& letter : step.dead_letters) on_letter(letter);
-        for (const Row& row : step.outputs) on_row(step.slot.index(), row.result);
+        const std::uint64_t last_epoch = groups_[id].last_epoch;
+        for (const Row& row : step.outputs) {
+            if (row.result.epoch > last_epoch && !commits_.is_undone(row.result.epoch))
+                on_row(id, row.result);
+            else
+                on_obsolete_row(id, row.result);
+        }
         expect(rowless_letters_.empty(), "rejected records and dead letters differ");
-        return its.key = step.to;
+        return key = step.to;
     }
+    /// Forgets the rows after the ledger's savepoint.
+    void roll_back() {
+        for (const auto& [id, saved] : saved_) groups_[id] = saved;
+        // If the savepoint is from before the start of "audit", the job finds a later start.
+        std::erase_if(job_.first_audited, [&](const auto& each) {
+            return std::ranges::count(commits_.rows(each.first), audit, &call::source) == 0;
+        });
+    }
+    void unpin() { saved_.clear(); }
 
     /// The offset after the last record of this input that has a row.
-    std::uint64_t delivered(input_id input) { return offsets_[input]; }
+    std::uint64_t delivered(input_id input) { return groups_[input.second].offsets[input.first]; }
+    bool is_lost(input_id input, std::uint64_t offset) const {
+        return lost_.contains({input, offset});
+    }
+    /// The group's first row that is committed and has not arrived, or null.
+    const call* next_row(std::uint32_t id) {
+        const std::vector<call>& committed = commits_.rows(id);
+        return groups_[id].rows < committed.size() ? &committed[groups_[id].rows] : nullptr;
+    }
     /// The first committed record that has neither a row nor was reported lost, or null.
     const log_entry* next_record(input_id input) {
         const partition_log& log = job_.log_of(input);
         for (std::uint64_t offset = start_of(input); offset < log.end(); ++offset) {
             const bool is_open = offset >= log.stable_end();
             if (is_open) return nullptr;
-            if (log.entries[offset].is_record && !lost_.contains({input, offset}))
+            if (log.entries[offset].is_record && !is_lost(input, offset))
                 return &log.entries[offset];
         }
         return nullptr;
@@ -52,7 +76,9 @@ private:
         std::int64_t deadline = 0;
     };
     struct group {
-        stream::sink_key key;
+        std::size_t rows = 0;
+        std::uint64_t last_epoch = 0;
+        std::map<origin, std::uint64_t> offsets;
         std::map<std::string, std::string> profiles;
         std::map<std::string, session> sessions;
         std::set<std::pair<std::int64_t, std::string>> timers;
@@ -61,7 +87,7 @@ private:
 
     /// The partitions of "audit" that existed at first begin where the first handler was called.
     std::uint64_t start_of(input_id input) {
-        if (input.first != audit || offsets_[input] != 0) return offsets_[input];
+        if (input.first != audit || delivered(input) != 0) return delivered(input);
         const auto first = job_.first_audited.find(input.second);
         return first != job_.first_audited.end() ? first->second : job_.log_of(input).end();
     }
@@ -93,12 +119,24 @@ private:
             lost_.emplace(*input, offset);
         ++on_.seen["accepted loss"];
     }
+    /// A rollback repeats rows, and a worker may still deliver those that it has undone.
+    void on_obsolete_row(std::uint32_t id, const call& row) {
+        expect(commits_.is_undone(row.epoch) || commits_.may_repeat(row.epoch), "a row repeats");
+        if (row.source == clicks) rowless_letters_.erase({{clicks, id}, row.offset});
+        ++on_.seen["obsolete row"];
+    }
     void on_row(std::uint32_t id, const call& row) {
         ++rows;
         trace = wire::mix(trace + static_cast<std::uint64_t>(on_.now().count()),
                           static_cast<std::uint64_t>(row.time) + row.count);
         group& its = groups_[id];
+        if (commits_.savepoint() && row.epoch > commits_.savepoint()) saved_.try_emplace(id, its);
+        const call* const committed = next_row(id);
+        expect(committed != nullptr && *committed == row, "a row is not the next committed one");
+        ++its.rows;
+        its.last_epoch = row.epoch;
         if (row.source == timer) return on_timer(its, row);
+        if (row.source > timer) return; // the ledger has checked it
 
         const input_id input(static_cast<origin>(row.source), id);
         const log_entry* record = next_record(input);
@@ -120,7 +158,7 @@ private:
         } else {
             its.profiles[record->key] = record->value;
         }
-        offsets_[input] = row.offset + 1;
+        its.offsets[input.first] = row.offset + 1;
     }
     /// An earlier profile comes first if the worker could know of it, even in an open transaction.
     void check_merge(std::uint32_t id, const log_entry& click) {
@@ -158,8 +196,10 @@ private:
 
     stage& on_;
     job& job_;
+    ledger& commits_;
+    std::map<std::uint32_t, stream::sink_key> keys_;
     std::map<std::uint32_t, group> groups_;
-    std::map<input_id, std::uint64_t> offsets_;
+    std::map<std::uint32_t, group> saved_; ///< as of the savepoint, if they have changed since
     std::set<std::pair<input_id, std::uint64_t>> lost_;
     std::set<std::pair<input_id, std::uint64_t>>
         rowless_letters_; ///< letters whose row is yet to come

@@ -24,6 +24,27 @@ public:
         write_all();
         if (transaction_time != 0ms) end_transactions();
     }
+    void start_rates() {
+        if (!is_running_) return;
+        const std::size_t partition = on_.below(rate_partitions);
+        job_.rates.partitions[partition].entries.push_back({.is_record = true,
+                                                            .written = on_.now(),
+                                                            .key = std::to_string(partition),
+                                                            .value = "rate"});
+        on_.after(on_.between(10ms, 300ms), [this] { start_rates(); });
+    }
+    /// Gives an empty partition sorted records, of a period that ends where write() begins.
+    void write_history(input_id input, millis length, std::size_t count) {
+        if (silent.contains(input)) return;
+        std::vector<millis> ages;
+        while (ages.size() < count) ages.push_back(on_.between(0ms, length));
+        std::ranges::sort(ages, std::greater());
+        for (const millis extra_age : ages) {
+            write(input);
+            const millis time = start_of_run + on_.now() - age - extra_age;
+            job_.log_of(input).entries.back().time = time.count();
+        }
+    }
     void stop() {
         is_running_ = false;
         for (partition_log& log : job_.topics[profiles].partitions)
@@ -39,7 +60,7 @@ public:
                                .written = on_.now(),
                                .committed = log.open_from ? forever : on_.now(),
                                .time = time.count(),
-                               .key = "user " + std::to_string(on_.below(4)),
+                               .key = "user " + std::to_string(on_.below(users)),
                                .value = is_tombstone ? "" : std::to_string(++written_)});
     }
 

@@ -3,6 +3,7 @@
 
 // Random options and passing faults, and the bound on a record's wait that the guide states.
 
+#include "deadlines.hpp"
 #include "producers.hpp"
 #include "world.hpp"
 
@@ -11,13 +12,18 @@ namespace consumer_simulation {
 inline constexpr millis longest_fault = 6s;
 inline constexpr std::size_t max_partitions = 4;
 
+/// Whether the job has windows, a running total, queries, rates and timers by the clock.
+enum class aggregates : std::uint8_t { never, from_the_start, after_a_rollout };
+
 class schedule : public world {
 public:
-    explicit schedule(std::uint64_t seed) : world(seed) {
+    schedule(std::uint64_t seed, aggregates when)
+        : world(seed), has_aggregates_(when != aggregates::never) {
         choose_settings();
+        if (has_aggregates_) prepare_aggregates(when);
         writers.start();
         run_for(between(0ms, 3s)); // a backlog
-        for (std::size_t count = 1 + below(3); count > 0; --count) start(false);
+        for (std::size_t count = 1 + below(3); count > 0; --count) start(current_);
     }
 
     producers writers{*this, around};
@@ -31,10 +37,11 @@ public:
         run_for(longest_fault);
         around.throws_once = false;
         // The older program would never read or end the input that the newer one has added.
-        is_newer_ = is_newer_ || !sink.audit_history.empty();
+        current_.is_newer = current_.is_newer || !sink.audit_history.empty();
+        current_.has_aggregates = has_aggregates_;
         for (const std::size_t node : running())
-            if (workers[node].is_newer != is_newer_) stop(node);
-        while (running().size() < 3) start(is_newer_);
+            if (workers[node].runs != current_) stop(node);
+        while (running().size() < 3) start(current_);
         await_recovery();
     }
     void await_recovery() {
@@ -46,7 +53,7 @@ public:
     }
     void restart(std::size_t node) {
         kill(node);
-        start(is_newer_);
+        start(current_);
     }
 
     /// From a record's commit to its row, without a fault: two intervals, the time that the source,
@@ -67,7 +74,9 @@ public:
         for (const input_id& input : around.inputs()) {
             expect(sink.next_record(input) == nullptr, "a record has no row");
             expect(!sink.next_timer(input.second), "a timer has not fired");
+            expect(sink.next_row(input.second) == nullptr, "a committed row is not delivered");
         }
+        expect(!commits.aggregates().next_window_end(), "a window has not come");
     }
     /// Retention removes a record before anybody has read it.
     void lose_records(input_id input) {
@@ -99,6 +108,22 @@ private:
         if (one_in(4)) writers.silent.emplace(clicks, 0);
         if (writers.transaction_time != 0ms && writers.age != 0ms) ++seen["busy producer"];
     }
+    void prepare_aggregates(aggregates when) {
+        options.verify_interval = between(100ms, 500ms);
+        around.window_size = between(500ms, 3s);
+        if (!one_in(3)) around.summary_bytes = one_in(2) ? 600 : 2000;
+        if (around.has_table && one_in(2)) around.topics[profiles].partitions.emplace_back();
+        writers.start_rates();
+
+        current_.has_aggregates = when == aggregates::from_the_start;
+        if (!current_.has_aggregates) {
+            after(between(4s, 14s), [this] { adopt_aggregates(); });
+        } else if (one_in(2)) {
+            for (std::uint32_t partition = 0; partition < around.first_partitions; ++partition)
+                writers.write_history({clicks, partition}, 24h, below(60));
+            ++seen["a day's backlog"];
+        }
+    }
 
     bool are_all_members() const {
         const std::vector<std::size_t> nodes = running();
@@ -120,27 +145,34 @@ private:
             const auto timer_time = sink.next_timer(input.second);
             if (follows_clock && timer_time && millis(*timer_time) < due) return false;
         }
-        return true;
+        if (!has_aggregates_) return true;
+        return are_clocks_and_answers_on_time(*this, bound) &&
+               (except || are_windows_on_time(*this, writers, bound + 1s));
     }
 
     void disturb() {
-        if (running().empty()) return start(is_newer_);
+        if (running().empty()) return start(current_);
         const std::vector<std::size_t> nodes = running();
         const std::size_t node = nodes[below(nodes.size())];
         const millis length = between(100ms, one_in(2) ? 2s : longest_fault);
-        const std::map<std::string, std::function<void()>> faults{
+        std::map<std::string, std::function<void()>> faults{
             {"kill", [&] { restart(node); }},
-            {"rescale", [&] { nodes.size() > 2 ? stop(node) : start(is_newer_); }},
+            {"rescale", [&] { nodes.size() > 2 ? stop(node) : start(current_); }},
             {"freeze", [&] { freeze(node, length); }},
             {"store outage", [&] { suspend(has_store, length / 2); }},
             {"sink outage", [&] { suspend(link.is_reachable, length); }},
             {"broker outage", [&] { suspend(around.topics[below(3)].is_reachable, length); }},
             {"exception", [&] { around.throws_once = true; }},
             {"slow handlers", [&] { slow_down(length); }},
-            {"rollout", [&] { roll_out(nodes); }},
+            {"rollout", [&] { switch_program(nodes); }},
             {"canary", [&] { try_canary(length); }},
             {"growth", [&] { grow(length); }},
             {"retention", [&] { trim(); }}};
+        if (has_aggregates_) {
+            faults["rates outage"] = [&] { suspend(around.rates.is_reachable, length); };
+            faults["lost objects"] = [&] { lose_objects(3, length); };
+            faults["rollback"] = [&] { roll_back_after(between(1s, longest_fault)); };
+        }
         const auto& [name, inflict] = *std::next(faults.begin(), long(below(faults.size())));
         log(name);
         ++seen[name];
@@ -150,44 +182,69 @@ private:
         around.call_time = between(1ms, 300ms);
         after(length, [this] { around.call_time = 0ms; });
     }
-    /// Replaces each worker with one of the other program.
-    void roll_out(const std::vector<std::size_t>& nodes) {
+    void switch_program(const std::vector<std::size_t>& nodes) {
         if (nodes.size() > 4) return;
-        is_newer_ = !is_newer_;
-        ++seen[is_newer_ ? "upgrade" : "downgrade"];
+        current_.is_newer = !current_.is_newer;
+        ++seen[current_.is_newer ? "upgrade" : "downgrade"];
+        roll_out(nodes);
+    }
+    void adopt_aggregates() {
+        current_.has_aggregates = true;
+        ++seen["adoption"];
+        roll_out(running());
+    }
+    /// Replaces each worker with one of the current program.
+    void roll_out(const std::vector<std::size_t>& nodes) {
         const millis pause = between(0ms, longest_fault / (nodes.size() + 1));
         millis time{0};
         for (const std::size_t node : nodes) {
-            after(time + between(0ms, pause), [this, is_newer = is_newer_] { start(is_newer); });
+            after(time + between(0ms, pause), [this, runs = current_] { start(runs); });
             after(time + between(0ms, pause), [this, node] { stop(node); });
             time += pause;
         }
     }
     void try_canary(millis length) {
-        start(true);
+        start({.is_newer = true, .has_aggregates = has_aggregates_ && !one_in(3)});
         after(length, [this, node = workers.size() - 1] { kill(node); });
     }
     /// The tables grow before the stream.
     void grow(millis length) {
         if (around.topics[profiles].partitions.size() == max_partitions) return;
-        around.topics[profiles].partitions.emplace_back();
-        after(length, [this] { around.topics[clicks].partitions.emplace_back(); });
+        add_partition(profiles);
+        after(length, [this] { add_partition(clicks); });
         // Until each key group has seen that topic, a new partition counts as one of its first.
         if (around.first_audited.size() == around.topics[audit].partitions.size() &&
-            sink.delivered({audit, 0}) != 0 && is_newer_ && are_all_newer_members()) {
+            sink.delivered({audit, 0}) != 0 && current_.is_newer && are_all_newer_members()) {
             around.first_audited[static_cast<std::uint32_t>(around.first_audited.size())] = 0;
             around.topics[audit].partitions.emplace_back();
             ++seen["growth of the added topic"];
         }
     }
+    void add_partition(origin source) {
+        std::deque<partition_log>& partitions = around.topics[source].partitions;
+        partitions.emplace_back();
+        if (!has_aggregates_ || one_in(3)) return;
+        writers.write_history({source, static_cast<std::uint32_t>(partitions.size() - 1)}, 20s, 10);
+        ++seen["new partition with old records"];
+    }
+    void roll_back_after(millis length) {
+        if (!pin()) return;
+        after(length, [this] {
+            roll_back();
+            unpin();
+        });
+    }
     bool are_all_newer_members() const {
-        const auto is_older = [](const process& each) { return !each.is_dead && !each.is_newer; };
+        const auto is_older = [](const process& each) {
+            return !each.is_dead && !each.runs.is_newer;
+        };
         if (std::ranges::any_of(workers, is_older) || !are_all_members()) return false;
         const stream::checkpointer_status status = network.engine(running().front()).status();
         return !status.epochs.empty() && status.epochs.front().generation == status.generation;
     }
     /// Removes the records that have rows, or with accept_loss any.
     void trim() {
+        if (commits.savepoint()) return; // a rollback needs the records
         for (const input_id& input : around.inputs()) {
             partition_log& log = around.log_of(input);
             const std::uint64_t delivered = sink.delivered(input);
@@ -198,7 +255,8 @@ private:
         }
     }
 
-    bool is_newer_ = false;
+    bool has_aggregates_; ///< at the latest once the passing faults are over
+    version current_;     ///< of the workers that start now
 };
 
 } // namespace consumer_simulation

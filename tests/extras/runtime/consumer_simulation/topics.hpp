@@ -24,7 +24,7 @@ using checkpointer_simulation::forever;
 using checkpointer_simulation::millis;
 using checkpointer_simulation::stage;
 
-inline constexpr millis fetch_period = 100ms; ///< a source's view of its topic is this old at most
+inline constexpr millis fetch_period = 100ms;
 inline constexpr millis start_of_run = 24h * 365 * 50; ///< the wall clock, since 1970
 
 struct log_entry {
@@ -61,6 +61,7 @@ struct topic {
     std::string name;
     std::deque<partition_log> partitions = {};
     bool is_compacted = false;
+    millis staleness = fetch_period; ///< of a source's view, at most
     bool is_reachable = true, is_complete = false;
 };
 
@@ -136,7 +137,7 @@ private:
     reader& fetched(std::uint32_t p) {
         reader& its = readers_.at(p);
         if (topic_.is_reachable && on_.now() >= its.next_fetch) {
-            its.next_fetch = on_.now() + on_.between(0ms, fetch_period);
+            its.next_fetch = on_.now() + on_.between(0ms, topic_.staleness);
             its.end = its.log->end();
             its.stable_end = its.log->stable_end();
         }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "node.hpp"
 #include "oracle.hpp"
 
 #include <extras/consumer_base.hpp>
@@ -9,42 +10,48 @@
 
 namespace consumer_simulation {
 
-using checkpointer = stream::checkpointer<>;
-
 /// The way to the sink. Steps arrive late, also after their worker's death, or get lost.
 struct sink_link {
     oracle& sink;
+    ledger& commits;
     bool is_reachable = true;
     bool has_mishaps = true;
 };
 
-/// One run of a worker, with either program.
+/// One run of a worker, with any program.
 class worker {
 public:
     virtual ~worker() = default;
-    virtual stream::checkpointer_options fit(stream::checkpointer_options options) = 0;
+    virtual network_node make_node(const gossip::config& settings,
+                                   const stream::checkpointer_options& options) = 0;
     /// Returns how long its handlers have taken.
-    virtual millis step(checkpointer& checkpoints) = 0;
+    virtual millis step(network_node& node) = 0;
     virtual bool has_exited() const = 0;
     virtual extras::detail::consumer_status status() const = 0;
 };
 
 /// A consumer whose turns the simulation gives.
-class simulated_consumer : public extras::consumer_base<> {
+template <class Totals>
+class simulated_consumer : public extras::consumer_base<Totals> {
+    using base = extras::consumer_base<Totals>;
+
 public:
     template <class Outbox>
     simulated_consumer(stream::keyed_state& state, Outbox& output,
                        const extras::consumer_options& options,
                        const extras::detail::consumer_logger& log,
                        std::function<std::chrono::steady_clock::time_point()> read_clock)
-        : consumer_base(state, output, options, log, std::move(read_clock)) {}
+        : base(state, output, options, log, std::move(read_clock)) {}
 
-    using consumer_base::attach;
-    using consumer_base::inner_loop;
+    using base::attach;
+    using base::inner_loop;
+    using base::run_turn;
+    using typename base::summary;
 };
 
-template <class Row>
-class program final : public worker {
+template <class Row, class Totals = std::monostate>
+class program : public worker {
+    using summary = typename simulated_consumer<Totals>::summary;
     using outbox = stream::outbox<Row>;
     using record = extras::consumer_record;
     struct handler_error : std::runtime_error {
@@ -52,7 +59,8 @@ class program final : public worker {
     };
 
 public:
-    program(stage& on, job& its, sink_link& link) : on_(on), job_(its), link_(link) {
+    program(stage& on, job& its, sink_link& link, bool reads_audit)
+        : on_(on), job_(its), link_(link) {
         const auto on_profile = [this](const record& each) { this->on_profile(each); };
         consumer_.read("profiles", sources_[profiles], on_profile,
                        {.is_table = its.has_table,
@@ -60,18 +68,25 @@ public:
                         .on_tombstone = on_profile});
         consumer_.read("clicks", sources_[clicks], [this](const record& each) { on_click(each); },
                        {});
-        if constexpr (std::same_as<Row, newer_row>)
+        if (reads_audit)
             consumer_.read("audit", sources_[audit], [this](const record& each) { on_audit(each); },
                            {.starts_at = extras::topic_start::end, .is_table = true});
         consumer_.on_timer(timers_, std::bind_front(&program::on_timer, this));
     }
 
-    stream::checkpointer_options fit(stream::checkpointer_options options) override {
-        return loop_.fit(std::move(options));
+    network_node make_node(const gossip::config& settings,
+                           const stream::checkpointer_options& options) override {
+        // The budget follows from `keep`. Only the consumer gets a large one, since a head with so
+        // many checkpoints would be slow.
+        stream::checkpointer_options fitted = options;
+        if (job_.summary_bytes) fitted.keep = head_bytes / *job_.summary_bytes;
+        fitted = loop_.fit(fitted);
+        fitted.keep = options.keep;
+        return network_node(stream::checkpointer<summary>(settings, on_.random.next(), fitted));
     }
-    millis step(checkpointer& checkpoints) override {
+    millis step(network_node& node) override {
         busy_ = 0ms;
-        consumer_.attach(checkpoints); // the network moves it when a node is added
+        consumer_.attach(node.checkpoints<summary>()); // the network moves it when a node is added
         for (const auto& [asked, key] : std::exchange(answers_, {})) {
             if (key)
                 output_.answered(asked, *key);
@@ -80,19 +95,45 @@ public:
         }
         try {
             const stream::timestamp wall(start_of_run + on_.now());
-            while (loop_.turn(wall) && !loop_.has_exited() && busy_ == 0ms) {}
+            while (consumer_.run_turn(wall) && !loop_.has_exited() && busy_ == 0ms) {}
         } catch (const handler_error& failed) {
             loop_.fail(failed.what());
+        } catch (const std::runtime_error&) {
+            const bool lacks_summary = std::same_as<Totals, std::monostate>;
+            if (!loop_.has_exited() || !lacks_summary || !link_.commits.has_had_summary) throw;
+            ++on_.seen["worker stopped by the summary"];
         }
+        if (!node.has_joined() && loop_.may_join()) {
+            on_join();
+            node.join();
+        }
+        after_turns();
         while (const auto next = output_.poll_step()) send(*next);
-        expect(!output_.poll_warning(), "a sound job is warned of repeated output");
+        expect(!output_.poll_warning() || link_.commits.rollback_generation != 0,
+               "a sound job is warned of repeated output");
         if (output_.poll_skipped_fields()) ++on_.seen["row of the newer program"];
         return busy_;
     }
     bool has_exited() const override { return loop_.has_exited(); }
     extras::detail::consumer_status status() const override { return loop_.status(); }
 
-private:
+protected:
+    static constexpr std::size_t head_bytes = std::size_t{16} << 20U;
+
+    /// Is called with each row before it is emitted.
+    virtual void aggregate(std::uint32_t /*group*/, call& /*row*/) {}
+    virtual void on_join() {}
+    virtual void after_turns() {}
+
+    static std::int64_t ms_of(stream::timestamp time) { return time.time_since_epoch().count(); }
+    static call call_at(origin source, stream::timestamp time, std::string_view key = {}) {
+        call result{};
+        result.source = source;
+        result.time = ms_of(time);
+        result.key = key;
+        return result;
+    }
+
     void on_profile(const record& profile) {
         if (profile.has_null_value)
             profiles_.erase(profile.group, profile.key);
@@ -112,30 +153,34 @@ private:
         if (is_bad(result.time)) throw stream::bad_field("a bad click");
     }
     void on_audit(const record& entry) {
-        auto& first = job_.first_audited.try_emplace(entry.partition, entry.offset).first->second;
-        first = std::min(first, entry.offset);
+        if (state_.generation() > link_.commits.rollback_generation) {
+            const auto first = job_.first_audited.try_emplace(entry.partition, entry.offset).first;
+            first->second = std::min(first->second, entry.offset);
+        }
         emit(entry.group, call_for(audit, entry));
     }
     void on_timer(std::uint32_t group, stream::timestamp time, const std::string& key) {
-        const std::uint64_t count = sessions_.update(group, key).first;
+        call result = call_at(timer, time, key);
+        result.count = sessions_.update(group, key).first;
         sessions_.erase(group, key);
-        emit(group, {timer, 0, time.time_since_epoch().count(), key, "", count, false});
+        emit(group, result);
     }
 
     call call_for(origin source, const record& from) {
         if (job_.poison == std::pair(input_id(source, from.partition), from.offset))
             throw handler_error("a poison record");
-        return {source,
-                from.offset,
-                from.event_time.time_since_epoch().count(),
-                std::string(from.key),
-                "",
-                0,
-                from.is_late};
+        call result = call_at(source, from.event_time, from.key);
+        result.offset = from.offset;
+        result.is_late = from.is_late;
+        return result;
     }
     void emit(std::uint32_t group, const call& result) {
         Row row{};
         row.result = result;
+        row.result.epoch = state_.open_epoch();
+        row.result.clock = (start_of_run + on_.now()).count();
+        aggregate(group, row.result);
+        link_.commits.on_emit(state_.generation(), group, row.result);
         if constexpr (std::same_as<Row, newer_row>) row.version = "2";
         output_.emit(group, row);
         busy_ += job_.call_time;
@@ -171,7 +216,7 @@ private:
         state_.table<std::string, std::pair<std::uint64_t, std::int64_t>>(2);
     stream::timer_table<std::string> timers_ = state_.timers<std::string>(3);
     outbox output_{state_, {.max_undelivered_bytes = 16U << 10U}};
-    simulated_consumer consumer_{
+    simulated_consumer<Totals> consumer_{
         state_, output_, job_.timing,
         [this](auto, const char* event, const std::string& text) { log(event, text); },
         [this] { return std::chrono::steady_clock::time_point(1h + on_.now() + busy_); }};

@@ -1,12 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "worker.hpp"
+#include "aggregating_program.hpp"
 
+#include <stream/checkpoint_store.hpp>
 #include <testing/memory_store.hpp>
 #include <testing/network.hpp>
 
 namespace consumer_simulation {
+
+/// Which program a worker runs.
+struct version {
+    bool is_newer = false; ///< it reads "audit"
+    bool has_aggregates = false;
+
+    friend bool operator==(const version&, const version&) = default;
+};
 
 /// Consumers with real checkpointers, their network, store and sink. A worker's number is that of
 /// its node. Whatever goes wrong throws.
@@ -17,14 +26,14 @@ public:
 
     struct process {
         std::unique_ptr<worker> program;
-        bool is_newer = false;
+        version runs;
         bool is_dead = false, is_leaving = false, has_store = true;
         millis frozen_until{0};
     };
 
     explicit world(std::uint64_t seed)
         : stage(seed), network(random.next(), {.delay_max = 10ms}), store_(random.next()) {
-        network.observe([this](std::size_t node, checkpointer& its) { drain(node, its); });
+        network.observe([this](std::size_t node, network_node& its) { drain(node, its); });
     }
     world(const world&) = delete;
     world& operator=(const world&) = delete;
@@ -32,9 +41,10 @@ public:
 
     stream::checkpointer_options options{.job = "job", .key_groups = 5};
     job around;
-    oracle sink{*this, around};
-    sink_link link{sink};
-    testing::network<checkpointer> network;
+    ledger commits{*this, around};
+    oracle sink{*this, around, commits};
+    sink_link link{sink, commits};
+    testing::network<network_node> network;
     std::deque<process> workers;
     bool has_store = true;
 
@@ -54,22 +64,24 @@ public:
         return false;
     }
 
-    void start(bool is_newer) {
+    void start(version runs) {
         const std::size_t node = workers.size();
         gossip::config settings;
         settings.name = settings.address = "w" + std::to_string(node);
         for (const std::size_t other : running())
             settings.seeds.push_back("w" + std::to_string(other));
-        process& added = workers.emplace_back(process{.program = {}, .is_newer = is_newer});
-        if (is_newer) {
-            added.program = std::make_unique<program<newer_row>>(*this, around, link);
-            note_audit_history();
-        } else {
-            added.program = std::make_unique<program<older_row>>(*this, around, link);
-        }
-        log("node", node, "starts", is_newer ? "the newer program" : "the older program");
-        network.add(settings.address,
-                    checkpointer(settings, random.next(), added.program->fit(options)));
+        process& added = workers.emplace_back(process{.program = {}, .runs = runs});
+        if (runs.has_aggregates)
+            added.program =
+                std::make_unique<aggregating_program>(*this, around, link, runs.is_newer);
+        else if (runs.is_newer)
+            added.program = std::make_unique<program<newer_row>>(*this, around, link, true);
+        else
+            added.program = std::make_unique<program<older_row>>(*this, around, link, false);
+        if (runs.is_newer) note_audit_history();
+        log("node", node, "starts", runs.is_newer ? "the newer program" : "the older program",
+            runs.has_aggregates ? "with aggregates" : "");
+        network.add(settings.address, added.program->make_node(settings, options));
         after(between(0ms, step_period), [this, node] { work(node); });
     }
     void kill(std::size_t node) {
@@ -94,6 +106,43 @@ public:
         after(length, [&is_there] { is_there = true; });
     }
 
+    /// Pins the latest checkpoint, unless there is none or the last savepoint is still needed.
+    bool pin() {
+        if (head_.checkpoints.empty() || commits.savepoint()) return false;
+        commits.pin(admin().pin(savepoint_name));
+        return true;
+    }
+    /// The tool refuses that while an object of the savepoint is lost.
+    void roll_back() {
+        if (!admin().verify(savepoint_name).empty()) return;
+        log("rollback to epoch", admin().roll_back(savepoint_name));
+        commits.roll_back();
+        sink.roll_back();
+        const std::optional<std::int64_t> former = head_.last_watermark();
+        head_ =
+            stream::detail::checkpointing::decode_head(store_.get(keys().of_head()).value.value());
+        commits.rollback_generation = head_.generation;
+        ++seen["completed rollback"];
+        if (head_.last_watermark() < former) ++seen["rollback of the watermark"];
+    }
+    void unpin() {
+        admin().unpin(savepoint_name);
+        commits.unpin();
+        sink.unpin();
+    }
+    /// Each object of the latest checkpoint vanishes with a chance of one in `rarity`, until an
+    /// operator puts it back from a backup.
+    void lose_objects(std::size_t rarity, millis length) {
+        for (const auto& each : head_.latest().objects) {
+            const std::string key = keys().of_object(each.first);
+            const std::optional<std::string> value = store_.get(key).value;
+            if (!value || !one_in(rarity)) continue;
+            store_.erase(key);
+            after(length, [this, key, value] { store_.put(key, *value); });
+        }
+    }
+    bool is_checkpoint_whole() { return admin().verify().empty(); }
+
     void run_for(millis length) {
         for (const millis end = now() + length; now() < end; advance(10ms)) network.run_for(10ms);
     }
@@ -104,6 +153,37 @@ public:
 
 private:
     using request = stream::checkpoint_request;
+    using head = stream::detail::checkpointing::head;
+    static constexpr const char* savepoint_name = "earlier";
+
+    stream::checkpoint_store admin() { return {store_, options.job}; }
+    stream::detail::checkpointing::job_keys keys() const {
+        return stream::detail::checkpointing::job_keys(options.job);
+    }
+    void on_head(head next) {
+        commits.generation_starts.try_emplace(next.generation, now());
+        if (next.epoch != head_.epoch) {
+            log("epoch", next.epoch, "commits a summary of", next.latest().summary.size(), "bytes");
+            check_summary(next.latest().summary.size());
+            commits.on_commit(next.checkpoints.front().about.generation, next.epoch);
+        }
+        head_ = std::move(next);
+    }
+    /// A summary stops the workers without one, so the first must wait until they read no input.
+    void check_summary(std::size_t size) {
+        if (size == 0) return;
+        commits.has_had_summary = true;
+        if (around.summary_bytes) {
+            expect(size <= around.summary_bytes, "the summary exceeds its budget");
+            if (size > *around.summary_bytes / 2) ++seen["summary near its budget"];
+        }
+        if (!head_.latest().summary.empty()) return;
+        for (const auto& [input, owner] : head_.inputs) {
+            if (owner == stream::detail::checkpointing::nobody) continue;
+            const std::size_t node = std::stoul(head_.members.at(owner).name.substr(1));
+            expect(workers[node].runs.has_aggregates, "a summary stops a worker that has inputs");
+        }
+    }
 
     void note_audit_history() {
         if (!sink.audit_history.empty()) return;
@@ -119,16 +199,21 @@ private:
         network.engine(node).leave();
         kill(node);
     }
-    void drain(std::size_t node, checkpointer& its) {
+    void drain(std::size_t node, network_node& its) {
         while (auto asked = its.poll_request())
             after(between(0ms, store_latency),
                   [this, node, sent = std::move(*asked)] { serve(node, sent); });
-        while (const auto entry = its.poll_log()) log("node", node, entry->message);
+        while (const auto entry = its.poll_log()) {
+            log("node", node, entry->message);
+            if (entry->event == "object_damaged") ++seen["damage found"];
+        }
     }
     void serve(std::size_t node, request asked) {
         if (!has_store || !workers[node].has_store)
             store_.inject(testing::memory_store::fault::unavailable);
         asked.perform(store_);
+        if (asked.what == request::kind::put && asked.result.ok() && asked.key == keys().of_head())
+            on_head(stream::detail::checkpointing::decode_head(asked.value.value()));
         after(between(0ms, store_latency), [this, node, asked] { answer(node, asked); });
     }
     void answer(std::size_t node, const request& done) {
@@ -139,6 +224,7 @@ private:
     }
 
     testing::memory_store store_;
+    head head_; ///< as it is stored, except for savepoints
 };
 
 } // namespace consumer_simulation
