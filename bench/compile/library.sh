@@ -37,6 +37,7 @@ build() {
     case "$3" in
         release) flags=("-I$scratch/0.3/include") ;;
         compiled) flags+=(-DJOINERY_COMPILED) ;;
+        compiled-0.6) flags=("-I$scratch/0.6/include" -DJOINERY_COMPILED) ;;
         archive) flags+=(-DJOINERY_COMPILED -fPIC) ;;
     esac
     if [ "$2" != -O0 ]; then flags+=(-DNDEBUG); fi
