@@ -5,6 +5,7 @@
 #include "../wire/codec.hpp"
 #include "../wire/hash.hpp"
 
+#include <array>
 #include <compare>
 #include <concepts>
 #include <cstddef>
@@ -12,6 +13,7 @@
 #include <functional>
 #include <iosfwd>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -29,6 +31,15 @@ struct replica_id {
 
     /// The id of `name` in its given incarnation.
     static replica_id of(std::string_view name, std::uint64_t incarnation) {
+        // Handlers ask for their key group's id for each record, so short names need no writer.
+        constexpr std::size_t max_short_name = 23;
+        if (name.size() <= max_short_name) {
+            std::array<char, 1 + max_short_name + 8> text{static_cast<char>(name.size())};
+            const std::size_t end = 1 + name.copy(&text[1], name.size());
+            const auto bytes = std::as_writable_bytes(std::span(text)).first(end + 8);
+            wire::detail::store_le(&bytes[end], incarnation);
+            return {wire::content_hash64(bytes)};
+        }
         wire::writer w;
         wire::put(w, std::string(name));
         w.fixed64(incarnation);
