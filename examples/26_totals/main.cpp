@@ -34,7 +34,7 @@ void run(extras::host& host, auto& clicks, auto open_sink, auto write_row) {
     stream::keyed_state state;
     extras::threaded_outbox<minute_row> output(host, state, open_sink, write_row,
                                                {.shares_transactions = true});
-    extras::consumer<minute_row, totals> loop(host, state, output, {.delay = 5s});
+    extras::aggregating_consumer<minute_row, totals> loop(host, state, output, {.delay = 5s});
     const auto counts = define_job(loop, state, output, clicks);
 
     httplib::Server http;

@@ -29,30 +29,19 @@
 
 namespace joinery::extras {
 
-/// Exactly-once processing of partitioned topics, in a loop of your own. State, offsets and output
-/// move together, through crashes and rescales. Partition p of each topic has the key group p.
-///
-///     extras::consumer loop(host, state, output);
-///     loop.read("clicks", source, [&](const extras::consumer_record& click) { ... });
-///     loop.start([] { return extras::postgres(url); }, {.job = "clicks"});
-///     while (loop.step(100ms)) {}
-///
-/// Handlers run inside step(), and only they may use the tables and the outbox. One thread at a
-/// time calls it. The host, the state, the outbox and the sources must outlive it.
-/// consumer_base has the calls that define a job, and says what `Totals` is.
+/// An extras::consumer, which is described below, with job-wide windows and a running total.
+/// `Totals` is a CRDT or a struct of them.
 ///
 /// State      a checkpointer, and a loop without I/O.
-/// Invariant  a group's inputs are merged by event time, and its timers follow their least
-///            watermark.
-/// Source     docs/guides/consumer.md
-template <class Row, class Totals = std::monostate>
-class consumer : public consumer_base<Totals> {
+/// Source     docs/guides/consumer-totals.md
+template <class Row, class Totals>
+class aggregating_consumer : public consumer_base<Totals> {
 public:
     using checkpointer = shared_checkpointer<typename consumer_base<Totals>::summary>;
 
     /// Throws std::invalid_argument for an option out of range.
-    consumer(host& machine, stream::keyed_state& state, threaded_outbox<Row>& output,
-             const consumer_options& options = {})
+    aggregating_consumer(host& machine, stream::keyed_state& state, threaded_outbox<Row>& output,
+                         const consumer_options& options = {})
         : consumer_base<Totals>(
               state, output, options,
               [&machine](auto level, auto event, auto text) {
@@ -62,8 +51,6 @@ public:
           host_(machine),
           state_(state),
           output_(output) {}
-    consumer(const consumer&) = delete;
-    consumer& operator=(const consumer&) = delete;
 
     /// Joins the job; the arguments are those of shared_checkpointer. It sets has_journals and
     /// tied_inputs. Throws stream::source_failure if a topic has no partition yet.
@@ -188,6 +175,30 @@ private:
     std::shared_ptr<detail::consumer_metrics> metrics_ =
         std::make_shared<detail::consumer_metrics>(host_.identity().name);
     std::unique_ptr<checkpointer> checkpoints_;
+};
+
+/// Exactly-once processing of partitioned topics, in a loop of your own. State, offsets and output
+/// move together, through crashes and rescales. Partition p of each topic has the key group p.
+///
+///     extras::consumer loop(host, state, output);
+///     loop.read("clicks", source, [&](const extras::consumer_record& click) { ... });
+///     loop.start([] { return extras::postgres(url); }, {.job = "clicks"});
+///     while (loop.step(100ms)) {}
+///
+/// Handlers run inside step(), and only they may use the tables and the outbox. One thread at a
+/// time calls it. The host, the state, the outbox and the sources must outlive it.
+/// consumer_base has the calls that define a job, and aggregating_consumer those that run it.
+///
+/// Invariant  a group's inputs are merged by event time, and its timers follow their least
+///            watermark.
+/// Source     docs/guides/consumer.md
+template <class Row>
+class consumer : public aggregating_consumer<Row, std::monostate> {
+public:
+    /// Throws std::invalid_argument for an option out of range.
+    consumer(host& machine, stream::keyed_state& state, threaded_outbox<Row>& output,
+             const consumer_options& options = {})
+        : aggregating_consumer<Row, std::monostate>(machine, state, output, options) {}
 };
 
 } // namespace joinery::extras

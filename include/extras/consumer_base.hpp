@@ -37,8 +37,8 @@ struct query_answer {
     std::optional<stream::checkpoint_member> owner = {};
 };
 
-/// What a job calls of an extras::consumer, or in a test of an extras::consumer_driver. A function
-/// that takes this type defines the job for both.
+/// What a job calls of an extras::consumer or aggregating_consumer, or in a test of a
+/// consumer_driver. A function that takes this type defines the job for both program and test.
 ///
 /// `Totals` is a CRDT or a struct of them, for job-wide windows and a running total.
 ///
@@ -193,13 +193,15 @@ protected:
     template <class Outbox>
     consumer_base(stream::keyed_state& state, Outbox& output, const consumer_options& options,
                   const detail::consumer_logger& log,
-                  std::function<std::chrono::steady_clock::time_point()> read_clock)
-        : aggregates_(state, log), output_(std::make_unique<detail::outbox_ref<Outbox>>(output)) {
+                  const std::function<std::chrono::steady_clock::time_point()>& read_clock)
+        : aggregates_(state, log),
+          output_(std::make_unique<detail::outbox_ref<Outbox>>(output)),
+          queries_(wakeup_, read_clock) {
         detail::aggregates_port* aggregates = nullptr;
         if constexpr (has_totals) aggregates = &aggregates_;
         const auto answer = [this] { queries_.answer(); };
-        loop_ = detail::consumer_loop::make(
-            {state, *output_, aggregates, log, std::move(read_clock), answer}, options);
+        loop_ = detail::consumer_loop::make({state, *output_, aggregates, log, read_clock, answer},
+                                            options);
     }
     ~consumer_base() = default;
 
@@ -213,8 +215,8 @@ protected:
     /// Answers queries, and gives the loop a turn.
     bool run_turn(stream::timestamp wall) {
         queries_.open();
-        queries_.answer();
-        return loop_->turn(wall);
+        const bool has_more_queries = queries_.answer();
+        return loop_->turn(wall) || has_more_queries;
     }
     void close_queries() { queries_.close(); }
     /// The sources and queries notify it, unless must_poll().
@@ -265,7 +267,7 @@ private:
     /// The sources and the outbox keep it, and outlive the consumer.
     std::shared_ptr<detail::wakeup> wakeup_ = std::make_shared<detail::wakeup>();
     bool must_poll_ = false; ///< a source does not notify it
-    detail::query_queue queries_{wakeup_};
+    detail::query_queue queries_;
 };
 
 } // namespace joinery::extras

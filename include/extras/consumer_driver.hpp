@@ -92,23 +92,30 @@ public:
         try {
             // A turn without work may still have ended a restore.
             for (int idle_turns = 0; idle_turns < 2 && !worker_.inner_loop().has_exited();) {
-                const bool has_worked = worker_.run_turn(now());
+                const std::uint64_t before = polled();
+                const bool has_worked = worker_.run_turn(now()) || polled() != before;
                 idle_turns = deliver() || has_worked ? 0 : idle_turns + 1;
+                if (const auto failure = checkpoints_.take_failure())
+                    throw std::runtime_error(*failure);
             }
         } catch (const std::exception& failed) {
-            worker_.inner_loop().fail(failed.what());
+            fail(failed.what());
             throw;
         } catch (...) {
-            worker_.inner_loop().fail("an exception");
+            fail("an exception");
             throw;
         }
+        if (worker_.inner_loop().has_exited()) worker_.close_queries();
     }
     /// Runs, and commits an epoch, and then those that the consumer asks for without delay. Only
     /// then do rows appear, also those of the windows that have closed.
     void commit() {
-        do {
+        for (bool has_more = true; has_more && !worker_.inner_loop().has_exited();) {
+            run();
+            const std::uint64_t before = polled();
             run_epoch(stream::epoch_kind::regular);
-        } while (checkpoints_.is_epoch_requested() && !worker_.inner_loop().has_exited());
+            has_more = checkpoints_.is_epoch_requested() || polled() != before;
+        }
     }
     /// Drops all since the last commit, loads the tables from that commit's bytes, and replays.
     /// Variables of the program stay; to lose them too, make a new driver from checkpoint().
@@ -139,6 +146,7 @@ public:
     /// Runs, moves the clock, and runs again.
     void advance_clock(std::chrono::milliseconds time) {
         run();
+        clock_ = now(); // the first move from an unset clock lets no time pass
         move_clock(now() + time);
         run();
     }
@@ -188,6 +196,16 @@ private:
         if (worker_.inner_loop().has_exited()) return;
         checkpoints_.begin_epoch(kind);
         run();
+    }
+    void fail(std::string reason) {
+        worker_.inner_loop().fail(std::move(reason));
+        checkpoints_.take_failure();
+    }
+    /// Reading counts as work, even if it has only found bad records.
+    std::uint64_t polled() const {
+        std::uint64_t sum = 0;
+        for (const auto& log : logs_) sum += log->polled;
+        return sum;
     }
     void follow_records() {
         for (const auto& log : logs_)

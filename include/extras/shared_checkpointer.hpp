@@ -22,8 +22,10 @@
 
 namespace joinery::extras {
 
-template <class Row, class Totals>
+template <class Row>
 class consumer;
+template <class Row, class Totals>
+class aggregating_consumer;
 
 /// A stream::checkpointer that is ready to run. Any thread may call any member function.
 ///
@@ -152,8 +154,8 @@ public:
     stream::checkpointer_status status() const { return thread_->job_status(); }
 
 private:
-    template <class Row, class Totals>
-    friend class consumer;
+    template <class, class>
+    friend class aggregating_consumer;
 
     template <class Open>
     shared_checkpointer(host& machine, Open&& open, stream::checkpointer_options options,

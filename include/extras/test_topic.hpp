@@ -31,6 +31,7 @@ struct test_log {
     std::vector<std::deque<test_record>> partitions;
     std::optional<stream::timestamp> latest = {}; ///< of all timestamps
     bool is_complete = false;
+    std::uint64_t polled = 0; ///< counts the records that readers have got
 };
 } // namespace detail
 
@@ -58,6 +59,7 @@ public:
     void seek(std::uint32_t p, std::uint64_t offset) { readers_.at(p).offset = offset; }
     std::optional<stream::message> poll_message(std::uint32_t p) {
         if (caught_up(p)) return std::nullopt;
+        ++log_->polled;
         reader& from = readers_[p];
         const test_record& record = log_->partitions[p][from.offset];
         from.headers.clear();

@@ -29,8 +29,10 @@
 
 namespace joinery::extras {
 
-template <class Row, class Totals>
+template <class Row>
 class consumer;
+template <class Row, class Totals>
+class aggregating_consumer;
 
 namespace detail {
 template <class Outbox>
@@ -140,7 +142,7 @@ public:
 
 private:
     template <class, class>
-    friend class consumer;
+    friend class aggregating_consumer;
     friend detail::outbox_ref<threaded_outbox>;
     using milliseconds = std::chrono::milliseconds;
 

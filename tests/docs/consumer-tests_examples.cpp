@@ -3,6 +3,7 @@
 #include <crdt/g_counter.hpp>
 #include <crdt/g_map.hpp>
 #include <crdt/hyperloglog.hpp>
+#include <crdt/pn_counter.hpp>
 #include <doctest/doctest.h>
 #include <extras/consumer.hpp>
 #include <extras/consumer_driver.hpp>

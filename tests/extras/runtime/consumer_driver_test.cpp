@@ -79,6 +79,20 @@ TEST_CASE("a driver continues another's checkpoint, and refuses a table of anoth
     CHECK_THROWS_AS(third.run(), stream::keyed_state_error);
 }
 
+TEST_CASE("one commit of a driver has all records, past a run of bad ones and a late start") {
+    driver test;
+    auto& clicks = test.topic(1);
+    const auto time_of = [](const stream::message& click) { return click.time("at"); };
+    test.loop().read("clicks", clicks,
+                     [&](const consumer_record&) { test.output().emit(0, "row"); },
+                     {.time_of = time_of, .starts_at = noon});
+    for (int i = 0; i < 1000; ++i) clicks.push(0, {.timestamp = noon});
+    clicks.push(0, {.headers = {{"at", "2026-01-01 12:00:00"}}});
+    test.commit();
+    CHECK(test.dead_letters().size() == 1000);
+    CHECK(test.rows() == lines{"row"});
+}
+
 TEST_CASE("a record is too far ahead only of a clock that the test has set") {
     driver test;
     auto& clicks = test.topic(1);
@@ -107,6 +121,7 @@ TEST_CASE("a query sees only what is committed") {
     const auto answer = job.loop.query(job.counts, 3, "anna").get();
     CHECK((answer.is_here && answer.value == 1 && answer.epoch == 1));
     CHECK(!job.loop.query(job.counts, 2, "anna").get().value);
+    CHECK(!job.loop.query(job.counts, 9, "anna").get().is_here);
     job.test.end();
     CHECK(!job.loop.query(job.counts, 3, "anna").get().is_here);
 }
@@ -179,6 +194,7 @@ TEST_CASE("timers by the clock fire once and in order, after a crash too, and no
     job.clicks.push(1, {.key = "c"});
     job.test.end();
     CHECK(job.test.rows() == lines{"b30", "a40"});
+    CHECK(has_logged(job.test, "timers_unfired"));
 }
 
 TEST_CASE("every calls each group once in a period, and skips those that it has missed") {
@@ -248,6 +264,55 @@ TEST_CASE("the handler of such a topic skips a bad message, retries another, and
     job.test.commit();
     CHECK(job.rates == std::map<std::string, std::string>{{"USD", "1"}});
     CHECK(job.test.rows().empty());
+}
+
+/// One partition, which a test can replace or make unreadable.
+struct unreliable_topic {
+    lines records;
+    std::uint64_t next = 0;
+    bool is_failing = false, is_confirmed = true;
+    std::optional<std::string> warning = {};
+
+    static std::uint32_t partitions() { return 1; }
+    static bool ended(std::uint32_t) { return false; }
+    void seek(std::uint32_t, std::uint64_t offset) { next = offset; }
+    bool caught_up(std::uint32_t) const { return is_confirmed && next >= records.size(); }
+    std::optional<std::string> poll_warning(std::uint32_t) { return std::exchange(warning, {}); }
+    std::optional<stream::message> poll_message(std::uint32_t) {
+        if (is_failing) throw stream::source_failure("no such topic");
+        if (next >= records.size()) return std::nullopt;
+        const std::uint64_t offset = next++;
+        return stream::message{offset, records[offset]};
+    }
+};
+
+TEST_CASE("after a failure such a topic goes on, or if it is another one, begins again") {
+    for (const bool is_recreated : {false, true}) {
+        unreliable_topic rules{{"a", "b"}};
+        counter job;
+        std::string seen;
+        job.loop.read_everywhere("rules", rules,
+                                 [&](const stream::message& rule) { seen += rule.bytes; });
+        job.test.run();
+        rules.is_failing = true;
+        job.test.run();
+        CHECK(job.loop.problems().size() == 1);
+        rules.is_failing = false;
+        rules.records = is_recreated ? lines{"x", "y", "z"} : lines{"a", "b", "c"};
+        job.test.advance_clock(5s);
+        job.test.advance_clock(5s);
+        CHECK(seen == (is_recreated ? "abxyz" : "abc"));
+        CHECK(job.loop.problems().empty());
+    }
+}
+
+TEST_CASE("the log says why such a topic does not load") {
+    unreliable_topic rules{.records = {}, .is_confirmed = false, .warning = "no file matches"};
+    counter job;
+    job.loop.read_everywhere("rules", rules, [](const stream::message&) {});
+    job.test.advance_clock(1min);
+    CHECK(has_logged(job.test, "source_warning"));
+    CHECK(has_logged(job.test, "input_stalled"));
 }
 
 } // namespace

@@ -4,6 +4,12 @@
 
 #include <future>
 
+// A program may have declared it, so it keeps its one parameter.
+namespace joinery::extras {
+template <class Row>
+class consumer;
+} // namespace joinery::extras
+
 namespace consumer_test {
 namespace {
 
@@ -18,7 +24,9 @@ struct counting_worker {
     extras::threaded_outbox<std::string> output{
         host, state, [this] { return memory_sink{of.sink}; },
         [](lines& to, const std::string& row) { to.push_back(row); }, of.delivery};
-    extras::consumer<std::string, crdt::g_counter> loop{host, state, output};
+    extras::aggregating_consumer<std::string, crdt::g_counter> loop{host, state, output};
+    std::chrono::milliseconds window_time{0};
+    int windows = 0;
 
     void start() {
         loop.read("clicks", clicks, [this](const extras::consumer_record& click) {
@@ -27,6 +35,8 @@ struct counting_worker {
             loop.window(click.group, click.event_time)->increment(loop.id_of(click.group));
         });
         loop.on_window(1s, [this](auto group, timestamp, const crdt::g_counter& all) {
+            std::this_thread::sleep_for(window_time);
+            ++windows;
             output.emit(group, crdt::to_string(all.value()));
         });
         loop.start(of.opener(), of.options);
@@ -85,6 +95,46 @@ TEST_CASE_FIXTURE(consumer_job, "the queue of queries is bounded, and none outla
         CHECK(answers[1024].wait_for(0s) == std::future_status::ready);
     }
     CHECK(std::ranges::none_of(answers, [](auto& each) { return each.get().is_here; }));
+}
+
+TEST_CASE("a flood of slow queries leaves time for the loop") {
+    auto now = std::chrono::steady_clock::time_point();
+    extras::detail::query_queue queries(std::make_shared<extras::detail::wakeup>(),
+                                        [&] { return now; });
+    queries.open();
+    int answered = 0;
+    const auto slow_query = [&](bool may_read) {
+        answered += may_read ? 1 : 0;
+        now += 1s;
+    };
+    std::thread([&] {
+        for (int i = 0; i < 3; ++i) queries.push(slow_query);
+    }).join();
+    CHECK(queries.answer());
+    CHECK(answered == 1);
+    queries.close();
+}
+
+TEST_CASE_FIXTURE(consumer_job, "slow handlers of windows and periods hold up nothing else") {
+    clicks.is_complete = true;
+    constexpr int windows = 60;
+    for (int i = 0; i < windows; ++i) clicks.all[0].records.emplace_back(i * 1000, "a");
+    counting_worker one{*this};
+    one.window_time = 10ms;
+    int fast_calls = 0;
+    one.loop.every(5ms, [](auto) { std::this_thread::sleep_for(10ms); });
+    one.loop.every(5ms, [&](auto) { ++fast_calls; });
+    one.start();
+    int most_in_step = 0;
+    CHECK(eventually([&] {
+        one.windows = 0;
+        const bool goes_on = one.loop.step();
+        most_in_step = std::max(most_in_step, one.windows);
+        return !goes_on;
+    }));
+    CHECK(rows().size() == windows);
+    CHECK(most_in_step < windows / 4);
+    CHECK(fast_calls > 0);
 }
 
 TEST_CASE_FIXTURE(consumer_job, "no query waits for a loop whose step has thrown") {

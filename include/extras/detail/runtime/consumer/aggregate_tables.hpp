@@ -103,7 +103,7 @@ public:
         }
         if (grown) check(*grown, [] { return std::string("the running total"); });
     }
-    static std::size_t size_of(const Totals& value) { return wire::encode_nested(value).size(); }
+    static std::size_t size_of(const Totals& value) { return wire::encoded_size(value); }
 
 private:
     struct group_changes {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../../../wire/hash.hpp"
 #include "consumer_context.hpp"
 
 #include <algorithm>
@@ -12,6 +13,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <span>
 #include <stdexcept>
 #include <string>
 #include <utility>
@@ -49,6 +51,17 @@ public:
         }
         return partitions_.size();
     }
+    /// Once a second.
+    void maintain() {
+        refresh();
+        for (partition& each : partitions_) {
+            watch_progress(each);
+            if (!each.is_positioned) continue;
+            while (auto warning = source_->poll_warning(each.number))
+                context_.log(log_level::warning, "source_warning", std::move(*warning));
+            while (auto loss = source_->poll_loss(each.number)) warn_of_loss(each, *loss);
+        }
+    }
     void catch_up() {
         refresh();
         for (partition& each : partitions_) begin_catch_up(each);
@@ -62,13 +75,13 @@ public:
         bool has_read = false;
         for (std::size_t dry = 0; dry < partitions_.size();) {
             next_ = (next_ + 1) % partitions_.size();
-            if (!read(partitions_[next_])) {
-                ++dry;
-                continue;
+            std::size_t count = 0;
+            while (count < slice && read(partitions_[next_])) {
+                ++count;
+                if (context_.read_clock() >= until) return true;
             }
-            dry = 0;
-            has_read = true;
-            if (context_.read_clock() >= until) break;
+            dry = count == 0 ? dry + 1 : 0;
+            has_read = has_read || count != 0;
         }
         return has_read;
     }
@@ -82,17 +95,19 @@ public:
             into.inputs.push_back(std::move(status));
             if (!each.problem.empty())
                 into.problems.push_back({"input_stopped", each.problem});
-            else if (each.is_behind && each.last_progress &&
-                     context_.now > *each.last_progress + context_.timeout)
-                into.problems.push_back(
-                    {"input_stalled", "the input " + each.name + " makes no progress at offset " +
-                                          std::to_string(each.offset) +
-                                          ", and this worker waits for its end"});
+            else if (!each.stall.empty())
+                into.problems.push_back({"input_stalled", each.stall});
         }
+    }
+    void add_problems(std::vector<std::string>& into) const {
+        for (const partition& each : partitions_)
+            if (!each.problem.empty()) into.push_back(each.problem);
     }
 
 private:
     static constexpr std::chrono::seconds retry_period{5};
+    /// Messages of one partition in a row, since each round also polls those that are dry.
+    static constexpr std::size_t slice = 256;
 
     struct partition {
         std::uint32_t number = 0;
@@ -106,8 +121,10 @@ private:
         std::uint64_t handled = 0;
         std::map<std::uint64_t, stream::bookmark> files = {};
         bool is_positioned = false;
-        std::optional<stream::message> pending = {}; ///< it stays if the handler throws
-        std::string problem = {};
+        std::optional<std::uint64_t> last_digest = {}; ///< of the message before the offset
+        bool compares_last = false;                    ///< that message is to come once more
+        std::optional<stream::message> pending = {};   ///< it stays if the handler throws
+        std::string problem = {}, stall = {};
         time_point next_seek = {};
     };
 
@@ -132,6 +149,7 @@ private:
             return has_moved;
         } catch (const stream::input_changed& changed) {
             input.offset = 0;
+            input.last_digest.reset();
             input.files.clear();
             begin_catch_up(input);
             stop(input, std::string(changed.what()) + "; it is read again from its beginning");
@@ -144,8 +162,9 @@ private:
         std::vector<stream::bookmark> files;
         for (const auto& each : input.files) files.push_back(each.second);
         const auto rules = static_cast<std::uint64_t>(context_.options.rules);
-        source_->seek(input.number, {.offset = input.offset, .last = input.offset, .rules = rules},
-                      files);
+        const std::uint64_t last = input.offset - (input.last_digest ? 1 : 0);
+        input.compares_last = source_->seek(
+            input.number, {.offset = input.offset, .last = last, .rules = rules}, files);
         input.is_positioned = true;
         input.has_requested_end = false;
     }
@@ -153,17 +172,35 @@ private:
     bool poll(partition& input) {
         try {
             input.pending = source_->poll(input.number);
+            if (input.compares_last) return compare_last(input);
             return input.pending.has_value();
         } catch (const stream::records_lost& gone) {
-            if (input.offset != 0)
-                context_.log(log_level::warning, "records_lost",
-                             "the input " + input.name + " has lost records: " + gone.what());
+            input.last_digest.reset();
+            input.compares_last = false;
+            if (input.offset != 0) warn_of_loss(input, gone.what());
             input.offset = gone.end();
         } catch (const stream::unreadable_record& bad) {
             note_skipped(input, bad.offset(), bad.what());
             input.offset = bad.offset() + 1;
+            input.last_digest.reset();
             seek(input);
         }
+        return true;
+    }
+    static std::uint64_t digest_of(const stream::message& message) {
+        const auto hash = [](std::string_view text) {
+            return wire::content_hash64(std::as_bytes(std::span(text)));
+        };
+        return wire::mix(hash(message.bytes), hash(message.key));
+    }
+    /// A topic may have been recreated while it could not be read.
+    bool compare_last(partition& input) {
+        const auto message = std::exchange(input.pending, std::nullopt);
+        if (!message && !source_->caught_up(input.number)) return false;
+        if (!message || message->offset + 1 != input.offset ||
+            digest_of(*message) != input.last_digest)
+            throw stream::input_changed("it no longer has the last message that was read");
+        input.compares_last = false;
         return true;
     }
     void handle(partition& input) {
@@ -187,6 +224,7 @@ private:
         }
         ++input.handled;
         input.offset = message.offset + 1;
+        input.last_digest = digest_of(message);
         if (message.bookmark.file != 0) input.files[message.bookmark.file] = message.bookmark;
         input.pending.reset();
     }
@@ -197,6 +235,7 @@ private:
     }
     // The end is fixed once it is known, so a producer that never pauses holds up nothing.
     bool has_reached_end(partition& input, bool is_dry) {
+        if (input.compares_last) return false;
         const std::uint32_t p = input.number;
         const bool confirms = source_->can_confirm_end();
         if (confirms && !std::exchange(input.has_requested_end, true)) source_->request_end(p);
@@ -204,6 +243,19 @@ private:
         if (input.end && polled_offset(input) >= *input.end) return true;
         if (!is_dry) return false;
         return source_->ended(p) || (!confirms && !source_->is_awaited(p, input.offset));
+    }
+    void watch_progress(partition& input) {
+        const bool is_stalled = input.is_behind && input.problem.empty() && input.last_progress &&
+                                context_.now > *input.last_progress + context_.timeout;
+        if (!is_stalled) return input.stall.clear();
+        if (!input.stall.empty()) return;
+        input.stall = "the input " + input.name + " makes no progress at offset " +
+                      std::to_string(input.offset) + ", and this worker waits for its end";
+        context_.log(log_level::warning, "input_stalled", input.stall);
+    }
+    void warn_of_loss(const partition& input, const std::string& what) const {
+        context_.log(log_level::warning, "records_lost",
+                     "the input " + input.name + " has lost records: " + what);
     }
     void stop(partition& input, const std::string& why) {
         const std::string problem = "the input " + input.name + " has stopped: " + why;
@@ -219,10 +271,12 @@ private:
         ++skipped_;
         if (context_.now < next_skip_log_) return;
         next_skip_log_ = context_.now + std::chrono::minutes(1);
-        context_.log(log_level::warning, "record_skipped",
-                     "offset " + std::to_string(offset) + " of " + input.name + " is skipped (" +
-                         std::to_string(skipped_) + " of this topic so far): " +
-                         why.substr(0, consumer_context::max_logged_detail));
+        const std::string place = source_->place(input.number, offset);
+        context_.log(
+            log_level::warning, "record_skipped",
+            "offset " + std::to_string(offset) + " of " + (place.empty() ? input.name : place) +
+                " is skipped (" + std::to_string(skipped_) +
+                " of this topic so far): " + why.substr(0, consumer_context::max_logged_detail));
     }
 
     consumer_context& context_;

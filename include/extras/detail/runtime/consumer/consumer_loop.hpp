@@ -30,6 +30,7 @@ struct consumer_timers {
     std::function<std::optional<stream::timestamp>(std::uint32_t group, stream::timestamp now)>
         next_due;
     std::function<void(std::uint32_t group, stream::timestamp now)> fire_next;
+    bool is_periodic = false; ///< there is no table
 };
 
 /// What a loop is given. All of it must outlive the loop.

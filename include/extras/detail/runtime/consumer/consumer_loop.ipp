@@ -149,12 +149,14 @@ public:
         if (owners_.empty()) return {};
         const std::uint32_t group = partition % key_groups_;
         if (owners_.at(group) != self_) return {.owner = members_.at(owners_[group])};
-        if (!inputs_ || !state_.is_restored()) return {};
-        return {.group = group,
-                .epoch = stream::detail::keyed::access::core_of(state_).committed_epoch()};
+        const auto& core = stream::detail::keyed::access::core_of(state_);
+        if (!inputs_ || !core.is_restored() || !core.has(group)) return {};
+        return {.group = group, .epoch = core.committed_epoch()};
     }
     std::vector<std::string> stopped_inputs() const override {
-        return inputs_ ? inputs_->problems() : std::vector<std::string>();
+        auto all = inputs_ ? inputs_->problems() : std::vector<std::string>();
+        for (const broadcast_topic& topic : broadcasts_) topic.add_problems(all);
+        return all;
     }
     consumer_status status() const override {
         consumer_status status;
@@ -245,6 +247,17 @@ private:
             checkpoints_->request_epoch();
         return has_worked;
     }
+    void warn_of_clock_timers() const {
+        for (const std::uint32_t group : inputs_->group_ids()) {
+            const auto has_timer = [&](const consumer_timers& each) {
+                return !each.is_periodic && each.next_due(group, stream::end_of_time);
+            };
+            if (std::ranges::any_of(context_.clock_timers, has_timer))
+                context_.log(log_level::warning, "timers_unfired",
+                             "the job ends, and key group " + std::to_string(group) +
+                                 " has timers by the clock that will never fire");
+        }
+    }
     void deliver() {
         output_.advance(*checkpoints_);
         if (!inputs_) return;
@@ -254,7 +267,7 @@ private:
     }
     void refresh() {
         next_refresh_ = context_.now + std::chrono::seconds(1);
-        for (broadcast_topic& topic : broadcasts_) topic.refresh();
+        for (broadcast_topic& topic : broadcasts_) topic.maintain();
         if (aggregates_ && inputs_) aggregates_->watch(*inputs_);
         for (consumer_topic& topic : topics_) {
             consumer_group* const group = topic.options.group;
@@ -329,6 +342,7 @@ private:
                 aggregates_->handle_windows(*inputs_);
             allow_handlers(false);
         }
+        if (event.kind == stream::epoch_kind::end) warn_of_clock_timers();
         consumer_snapshot snapshot{.inputs = inputs_->save(event.epoch)};
         if (aggregates_) aggregates_->publish(event, *inputs_, snapshot);
         snapshot.journals = state_.seal(event.epoch);

@@ -77,10 +77,14 @@ public:
     Totals* window(std::uint32_t group, stream::timestamp time, stream::timestamp watermark) {
         consumer_loop::require(size_ != 0, "window needs on_window");
         if (time <= stream::start_of_time || ms(time) >= end_of_time - size_) return nullptr;
+        if (last_.group == group && last_.start <= ms(time) && ms(time) < last_.end &&
+            ms(watermark) < last_.end)
+            return last_.part;
         const std::int64_t start = start_of_window(time);
         const std::int64_t end = start + size_;
         if (end <= ms(watermark) || end <= groups_.at(group).closed) return nullptr;
-        return &tables_.update_window(group, {start, end});
+        last_ = {group, start, end, &tables_.update_window(group, {start, end})};
+        return last_.part;
     }
     Totals& total(std::uint32_t group) { return tables_.update_total(group); }
     /// Any thread may call it.
@@ -97,6 +101,7 @@ public:
     void on_restore(consumer_restore& from, const std::vector<std::uint32_t>& groups,
                     summary_budget budget) override {
         auto& received = std::any_cast<summary&>(from.summary);
+        last_ = {};
         tables_.forget_changes();
         budget_ = budget;
         run_ = {.watermark = from.last_watermark.value_or(start_of_time),
@@ -120,6 +125,7 @@ public:
         const auto lags = [&](const auto& each) {
             return !each.second.has_stream && each.second.closed < run_.streams_closed;
         };
+        if (run_.awaits_last_windows && run_.watermark >= end_of_time) return true;
         return run_.may_publish && (run_.holds_back || std::ranges::any_of(groups_, lags));
     }
 
@@ -142,6 +148,7 @@ public:
 
     void publish(std::uint64_t epoch, std::vector<group_progress>& groups,
                  consumer_snapshot& into) override {
+        last_ = {};
         const auto total = committed().total;
         const Totals none{};
         tables_.check_sizes(total ? *total : none, budget_.max_bytes());
@@ -172,13 +179,20 @@ private:
         bool has_stream = true;
         bool is_summary_stale = true; ///< it must be submitted, even if the total is the same
     };
+    /// The last result of window(), until a barrier or a restore. Records come in runs of one group.
+    struct last_window {
+        std::uint32_t group = 0;
+        std::int64_t start = 0, end = 0;
+        Totals* part = nullptr;
+    };
     /// What lasts for one generation.
     struct generation_state {
         std::int64_t watermark = start_of_time; ///< of the job
         /// A summary stops workers of a program without one. They report no watermark, so groups
         /// publish once a commit of this generation has one, or if the job has a summary already.
         bool may_publish = false;
-        bool holds_back = false; ///< the last barrier has left something to publish
+        bool holds_back = false;          ///< the last barrier has left something to publish
+        bool awaits_last_windows = false; ///< at the last barrier, as the owner of group 0
         std::int64_t streams_closed = start_of_time;
         std::int64_t last_end = start_of_time; ///< of all windows that any group has sent
         bool may_have_complete = false;
@@ -235,6 +249,11 @@ private:
         const bool holds_back = held || !run_.may_publish;
         run_.holds_back = run_.holds_back || holds_back;
         progress.is_unfinished = holds_back || (reads_stream_ && group.closed < end_of_time);
+        if (id == 0 && on_window_) {
+            // The job's last epoch must not be left with more windows than fit its timeout.
+            run_.awaits_last_windows = run_.watermark < end_of_time;
+            if (run_.awaits_last_windows || next_complete()) progress.is_unfinished = true;
+        }
 
         const bool sends = !next.windows.empty();
         const bool has_changed = sends || group.is_summary_stale || tables_.has_changed_total(id);
@@ -285,6 +304,7 @@ private:
 
     summary_budget budget_;
     generation_state run_;
+    last_window last_;
     std::map<std::uint32_t, group_state> groups_; ///< this worker's that have inputs
 
     mutable std::mutex committed_guard_;

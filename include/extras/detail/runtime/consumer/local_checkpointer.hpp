@@ -49,6 +49,7 @@ public:
 
     const local_checkpoint& stored() const { return stored_; }
     bool is_epoch_requested() const { return is_epoch_requested_; }
+    std::optional<std::string> take_failure() { return std::exchange(failure_, std::nullopt); }
     /// The first input that has not ended in the checkpoint, or null.
     const std::string* open_input() const {
         for (const auto& [name, position] : stored_.inputs)
@@ -112,7 +113,10 @@ public:
         if (kind_ == stream::epoch_kind::end && epoch == stored_.epoch)
             events_.emplace_back(stream::checkpoint_finished<Summary>{epoch});
     }
-    void fail(std::uint64_t, const std::string&) { begin_generation(key_groups_); }
+    void fail(std::uint64_t, std::string reason) {
+        failure_ = std::move(reason);
+        begin_generation(key_groups_);
+    }
     void request_epoch() { is_epoch_requested_ = true; }
     /// The next generation has it.
     void add_tied_input(const std::string& name, std::uint32_t group) {
@@ -147,6 +151,7 @@ private:
     std::deque<stream::checkpoint_part> parts_;
     stream::epoch_kind kind_ = stream::epoch_kind::regular;
     bool is_epoch_requested_ = false;
+    std::optional<std::string> failure_;
 };
 
 } // namespace joinery::extras::detail

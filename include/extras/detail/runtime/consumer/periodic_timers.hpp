@@ -3,6 +3,7 @@
 
 #include "consumer_context.hpp"
 
+#include <algorithm>
 #include <chrono>
 #include <cstdint>
 #include <functional>
@@ -24,14 +25,16 @@ inline consumer_timers periodic_timers(const consumer_context& context,
     };
     const auto next_due = [=](std::uint32_t group, stream::timestamp now) {
         const stream::timestamp start = this_period();
-        const bool is_new = last_periods->try_emplace(group, start).first->second != start;
-        return is_new && start <= now ? std::optional(start) : std::nullopt;
+        const stream::timestamp last = last_periods->try_emplace(group, start).first->second;
+        // The first period that it has missed counts, so a slow timer starves no other.
+        const stream::timestamp due = (std::min)(last + period, start);
+        return last != start && due <= now ? std::optional(due) : std::nullopt;
     };
     const auto fire_next = [=, call = std::move(f)](std::uint32_t group, stream::timestamp) {
         (*last_periods)[group] = this_period();
         call(group);
     };
-    return {next_due, fire_next};
+    return {next_due, fire_next, true};
 }
 
 } // namespace joinery::extras::detail

@@ -4,13 +4,14 @@
 #include "../../system/wakeup.hpp"
 
 #include <atomic>
+#include <chrono>
 #include <cstddef>
+#include <deque>
 #include <functional>
 #include <memory>
 #include <mutex>
 #include <thread>
 #include <utility>
-#include <vector>
 
 namespace joinery::extras::detail {
 
@@ -21,9 +22,10 @@ namespace joinery::extras::detail {
 class query_queue {
 public:
     using query = std::function<void(bool may_read)>;
-    static constexpr std::size_t max_queries = 1024;
+    using clock_reader = std::function<std::chrono::steady_clock::time_point()>;
 
-    explicit query_queue(std::shared_ptr<wakeup> loop) : wakeup_(std::move(loop)) {}
+    query_queue(std::shared_ptr<wakeup> loop, clock_reader read_clock)
+        : wakeup_(std::move(loop)), read_clock_(std::move(read_clock)) {}
     query_queue(const query_queue&) = delete;
     query_queue& operator=(const query_queue&) = delete;
     ~query_queue() { close(); }
@@ -45,27 +47,40 @@ public:
         const std::lock_guard held(guard_);
         loop_thread_ = std::this_thread::get_id();
     }
-    void answer() {
-        if (!has_waiting_) return;
-        for (const query& each : take(std::this_thread::get_id())) each(true);
+    /// Returns whether it has left some for later, so that a flood holds up no barrier.
+    bool answer() {
+        if (!has_waiting_) return false;
+        const auto until = read_clock_() + max_slice;
+        do {
+            take_first()(true);
+        } while (has_waiting_ && read_clock_() < until);
+        return has_waiting_;
     }
     void close() {
-        for (const query& each : take({})) each(false);
+        const std::lock_guard held(guard_);
+        loop_thread_ = std::thread::id();
+        has_waiting_ = false;
+        for (const query& each : std::exchange(waiting_, {})) each(false);
     }
 
 private:
-    std::vector<query> take(std::thread::id loop_thread) {
+    static constexpr std::size_t max_queries = 1024;
+    static constexpr std::chrono::milliseconds max_slice{2};
+
+    query take_first() {
         const std::lock_guard held(guard_);
-        loop_thread_ = loop_thread;
-        has_waiting_ = false;
-        return std::exchange(waiting_, {});
+        query first = std::move(waiting_.front());
+        waiting_.pop_front();
+        has_waiting_ = !waiting_.empty();
+        return first;
     }
 
     std::shared_ptr<wakeup> wakeup_;
+    clock_reader read_clock_;
     std::mutex guard_;
     std::atomic<std::thread::id> loop_thread_; ///< none while the queue is closed
     std::atomic<bool> has_waiting_ = false;
-    std::vector<query> waiting_;
+    std::deque<query> waiting_;
 };
 
 } // namespace joinery::extras::detail
