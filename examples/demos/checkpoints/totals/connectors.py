@@ -66,7 +66,8 @@ class Topics:
                                          encoding="utf-8")
         self.output = folder / "minutes.txt"
         with self.output.open("w") as out:
-            self.follower = subprocess.Popen(broker.command("follow", "minutes"), stdout=out)
+            self.follower = subprocess.Popen(broker.command("follow", "minutes"), stdout=out,
+                                             encoding="utf-8")
 
     def close(self) -> None:
         for process in [self.producer, self.follower]:
