@@ -9,12 +9,17 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <string>
 #include <string_view>
 
 namespace joinery::bench::consumers {
 
 /// A record makes a row if its serial number is a multiple of this.
 inline constexpr std::uint64_t records_per_row = 10;
+
+inline std::string key_of(std::uint64_t index) {
+    return "user" + std::to_string(100'000'000 + index);
+}
 
 template <std::size_t Count>
 std::array<char, 8 * Count> packed(const std::array<std::uint64_t, Count>& numbers) {

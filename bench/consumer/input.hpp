@@ -3,6 +3,7 @@
 
 #include "broker.hpp"
 #include "format.hpp"
+#include "windows.hpp"
 
 #include <extras/kafka/detail/kafka_handle.hpp>
 
@@ -11,7 +12,9 @@
 #include <cstdint>
 #include <functional>
 #include <librdkafka/rdkafka.h>
+#include <optional>
 #include <random>
+#include <span>
 #include <string>
 #include <string_view>
 #include <thread>
@@ -26,6 +29,9 @@ struct workload {
     std::uint64_t active_keys = 0; ///< the others draw theirs evenly from so many
     bool uses_rocksdb = false;
     bool changes_keys = false; ///< a row's key is its serial number, and not its record's key
+    /// If these are set, a record's timestamp follows its serial number, and the input knows the
+    /// job-wide windows of that size.
+    std::int64_t records_per_ms = 0, window_ms = 0;
 };
 
 inline std::size_t digest_of(std::string_view key, std::string_view value) {
@@ -45,6 +51,7 @@ public:
           rows_(static_cast<std::size_t>(given.partitions)) {
         server.make_topic(name, load.partitions);
         topic_ = producer_.topic(name);
+        if (load.window_ms != 0) windows_.emplace(load.partitions, load.window_ms);
     }
 
     const workload load;
@@ -53,6 +60,9 @@ public:
     std::uint64_t size() const { return size_; }
     /// For each partition the digests of its rows, in order.
     const std::vector<std::vector<std::size_t>>& rows() const { return rows_; }
+    const std::vector<expected_windows::window>& windows() const {
+        return windows_.value().closed();
+    }
 
     void append(std::uint64_t count) {
         for (; count > 0; --count) send();
@@ -80,17 +90,30 @@ private:
         require(rd_kafka_flush(producer_.get(), 60'000) == RD_KAFKA_RESP_ERR_NO_ERROR,
                 "the broker does not take the records");
     }
+    /// A time of 0 stands for the present.
+    void produce(std::int32_t partition, std::string_view key, std::span<char> value,
+                 std::int64_t time_ms) {
+        while (true) {
+            const rd_kafka_resp_err_t error = rd_kafka_producev(
+                producer_.get(), RD_KAFKA_VTYPE_RKT, topic_.get(), RD_KAFKA_VTYPE_PARTITION,
+                partition, RD_KAFKA_VTYPE_MSGFLAGS, RD_KAFKA_MSG_F_COPY, RD_KAFKA_VTYPE_KEY,
+                key.data(), key.size(), RD_KAFKA_VTYPE_VALUE, value.data(), value.size(),
+                RD_KAFKA_VTYPE_TIMESTAMP, time_ms, RD_KAFKA_VTYPE_END);
+            if (error == RD_KAFKA_RESP_ERR_NO_ERROR) return;
+            require(error == RD_KAFKA_RESP_ERR__QUEUE_FULL, "a record is refused");
+            rd_kafka_poll(producer_.get(), 10);
+        }
+    }
     void send() {
         const std::uint64_t serial = size_++, amount = random_() % 1000;
         const std::uint64_t index = serial < load.keys ? serial : random_() % load.active_keys;
-        const std::string key = "user" + std::to_string(100'000'000 + index);
+        const std::string key = key_of(index);
         const std::int32_t partition = partition_of(key);
         auto value = packed<4>({serial, amount, random_(), random_()});
-        while (rd_kafka_produce(topic_.get(), partition, RD_KAFKA_MSG_F_COPY, value.data(),
-                                value.size(), key.data(), key.size(), nullptr) != 0) {
-            require(rd_kafka_last_error() == RD_KAFKA_RESP_ERR__QUEUE_FULL, "a record is refused");
-            rd_kafka_poll(producer_.get(), 10);
-        }
+        const std::int64_t time_ms =
+            windows_ ? load.window_ms + static_cast<std::int64_t>(serial) / load.records_per_ms : 0;
+        produce(partition, key, value, time_ms);
+        if (windows_) windows_->add(serial, time_ms, partition, key, amount);
 
         auto& [count, sum] = totals_[index];
         count += 1;
@@ -108,6 +131,7 @@ private:
     std::uint64_t size_ = 0;
     std::vector<std::pair<std::uint64_t, std::uint64_t>> totals_; ///< by key
     std::vector<std::vector<std::size_t>> rows_;
+    std::optional<expected_windows> windows_;
 };
 
 } // namespace joinery::bench::consumers

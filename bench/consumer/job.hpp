@@ -23,9 +23,13 @@ struct side {
     const char* name() const { return jvms != nullptr ? their_name : our_name; }
 };
 
+/// Which struct of totals.hpp our job keeps in job-wide windows.
+enum class window_fields : std::uint8_t { none = 0, two = 2, four = 4 };
+
 struct job_options {
     int interval_ms = 1000;
     bool loses_a_worker = false;
+    window_fields fields = window_fields::none;
 };
 
 /// Two workers of one side that read an input, and the reader of their rows.
@@ -33,9 +37,11 @@ class job {
 public:
     job(broker& server, side which, const input& records, const job_options& options = {})
         : records_(records),
+          fields_(options.fields),
           name_(server.unused_name()),
           rows_(server, name_ + "-rows", records.load.partitions),
           workers_(which.jvms != nullptr ? *which.jvms : our_workers_.emplace()) {
+        if (fields_ != window_fields::none) windows_.emplace(server, name_ + "-windows", 1);
         const std::vector<std::string> common{server.address(),
                                               records.name,
                                               name_,
@@ -49,7 +55,9 @@ public:
     }
 
     const output& rows() const { return rows_; }
+    const output& windows() const { return windows_.value(); }
     const worker_pair& workers() const { return workers_; }
+    worker_pair& workers() { return workers_; }
 
     /// Until each worker has half of the partitions, and together they have handled so many
     /// records. Returns the number that they have.
@@ -64,12 +72,20 @@ public:
     }
     /// Until the rows of all records are visible. Throws unless they are the right ones.
     void await_rows() {
-        await("rows", [&] { return rows_.size() * records_per_row >= records_.size(); });
+        await("rows", [&] { return has_all_rows(); });
         require(rows_.equals(records_), "the rows differ from those of a sequential program");
     }
-    /// Checks the rows, and frees the JVMs for another job.
+    /// Until all rows and closed windows are visible. It does not check them, which takes time.
+    void await_output() {
+        await("output", [&] {
+            return has_all_rows() && (!windows_ || windows().size() >= records_.windows().size());
+        });
+    }
+    /// Checks the rows and windows, and frees the JVMs for another job.
     void finish() {
+        await_output();
         await_rows();
+        if (windows_) check_windows();
         for (std::size_t each = 0; each < 2 && !our_workers_; ++each) workers_.ask(each, "stop");
     }
 
@@ -82,6 +98,15 @@ private:
         }
     }
 
+    bool has_all_rows() const { return rows_.size() * records_per_row >= records_.size(); }
+    void check_windows() const {
+        std::vector<std::string> expected;
+        for (const expected_windows::window& each : records_.windows())
+            expected.push_back(fields_ == window_fields::two ? each.two_field_row
+                                                             : each.four_field_row);
+        require(windows().equals(expected), "the windows differ from a sequential program's");
+    }
+
     void start_joinery(const std::vector<std::string>& common, const job_options& options) {
         const auto ports = replicas::free_ports(SOCK_DGRAM, 2);
         const auto address = [&](std::size_t of) {
@@ -91,7 +116,9 @@ private:
             std::vector<std::string> words{sibling("worker")};
             words.insert(words.end(), common.begin(), common.end());
             words.insert(words.end(), {workers_.folder(), 'w' + std::to_string(each), address(each),
-                                       address(1 - each), options.loses_a_worker ? "1" : "2"});
+                                       address(1 - each), options.loses_a_worker ? "1" : "2",
+                                       std::to_string(static_cast<int>(fields_)),
+                                       std::to_string(records_.load.window_ms)});
             workers_.start(words);
         }
     }
@@ -109,8 +136,10 @@ private:
     }
 
     const input& records_;
+    window_fields fields_;
     std::string name_;
     output rows_;
+    std::optional<output> windows_;
     std::optional<worker_pair> our_workers_;
     worker_pair& workers_;
 };

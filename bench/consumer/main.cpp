@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-// extras::consumer beside Kafka Streams, from Kafka to Kafka. See ../README.md.
+// extras::consumer from Kafka to Kafka, beside Kafka Streams and with its further features. See
+// ../README.md.
 #include "../rows.hpp"
+#include "features.hpp"
 #include "runs.hpp"
 
 #include <algorithm>
@@ -220,6 +222,7 @@ void all_rows(rows& table) {
         table.section({memory.row(each.name)}, with_broker(memory_rows, each));
     const std::string million_keys = "a million keys";
     table.section({recovery.row(million_keys)}, with_broker(recovery_rows, million_keys));
+    feature_rows(table, bed ? &bed->server : nullptr, narrow);
 }
 
 } // namespace

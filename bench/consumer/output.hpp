@@ -54,6 +54,12 @@ public:
             return std::ranges::equal(seen, wanted, {}, &sighting::digest);
         });
     }
+    /// Whether the first partition has just these values, in their order and without keys.
+    bool equals(const std::vector<std::string>& values) const {
+        const std::lock_guard held(guard_);
+        return std::ranges::equal(rows_.front(), values, {}, &sighting::digest,
+                                  [](const std::string& value) { return digest_of({}, value); });
+    }
     /// When the last partition has shown a row of that record or a later one.
     std::optional<double> time_past(std::uint64_t serial) const {
         const std::lock_guard held(guard_);

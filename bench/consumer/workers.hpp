@@ -27,7 +27,8 @@ class worker_pair {
 public:
     struct status {
         std::uint64_t handled = 0;
-        bool has_half = false; ///< of the partitions
+        bool has_half = false;  ///< of the partitions
+        double query_delay = 0; ///< the median in seconds, in our answer to "end queries"
     };
 
     worker_pair() = default;
@@ -46,7 +47,7 @@ public:
         processes_[worker].send(command + '\n');
         status answer;
         std::istringstream(processes_[worker].line()) >> ids_.at(worker) >> answer.handled >>
-            answer.has_half;
+            answer.has_half >> answer.query_delay;
         return answer;
     }
     void kill(std::size_t worker) const { processes_.kill(worker); }
