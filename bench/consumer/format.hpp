@@ -31,7 +31,8 @@ std::array<char, 8 * Count> packed(const std::array<std::uint64_t, Count>& numbe
 
 inline std::string_view serial_of(std::string_view value) { return value.substr(0, 8); }
 
-inline std::uint64_t number_at(std::string_view bytes, std::size_t index) {
+/// g++ would otherwise inline it into only some of the worker's jobs, which are compared.
+[[gnu::always_inline]] inline std::uint64_t number_at(std::string_view bytes, std::size_t index) {
     std::uint64_t number = 0;
     for (const char each : bytes.substr(8 * index, 8))
         number = number << 8U | static_cast<unsigned char>(each);

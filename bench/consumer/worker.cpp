@@ -100,14 +100,15 @@ template <class Totals>
 
     extras::aggregating_consumer<row, Totals> loop(host, state, output);
     const auto on_record = [&](const extras::consumer_record& record) {
+        const std::uint64_t amount = number_at(record.bytes, 1);
         totals& own = table.update(record.group, record.key);
         own.first += 1;
-        own.second += number_at(record.bytes, 1);
+        own.second += amount;
         if (const std::uint64_t serial = number_at(record.bytes, 0); serial % records_per_row == 0)
             output.emit(record.group, {std::string(record.key), serial, own});
         if constexpr (has_windows)
             if (Totals* part = loop.window(record.group, record.event_time))
-                part->add(loop.id_of(record.group), record.key, number_at(record.bytes, 1));
+                part->add(loop.id_of(record.group), record.key, amount);
         handled.store(handled.load(std::memory_order_relaxed) + 1, std::memory_order_relaxed);
     };
     loop.read(input, source, on_record, {.group = &lag});
