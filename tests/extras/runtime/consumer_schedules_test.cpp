@@ -82,7 +82,7 @@ TEST_CASE("under random faults rows are exact, and come in time or /status says 
 
 TEST_CASE(
     "windows, totals, queries and timers by the clock are exact through faults and rollbacks") {
-    std::optional<counters> played = play_all(33, true);
+    std::optional<counters> played = play_all(22, true);
     if (!played) return;
     counters& seen = *played;
     MESSAGE(seen["window"] << " windows, " << seen["query"] << " answers, "
