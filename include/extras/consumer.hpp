@@ -107,6 +107,8 @@ private:
     using seconds = std::chrono::duration<double>;
     using loop = detail::consumer_loop;
     static constexpr std::chrono::milliseconds report_period{250};
+    /// For this long after a query, more are expected.
+    static constexpr std::chrono::seconds query_period{1};
     /// For what only time brings, such as a retry.
     static constexpr seconds longest_sleep{0.05};
 
@@ -129,12 +131,13 @@ private:
         checkpoints_->thread_->resume();
     }
     // After a brief sleep it polls once, so that a stream of small fetches costs few wakeups.
+    // No query ends that poll, so it sleeps instead while queries come.
     void wait(seconds most) {
-        if (std::exchange(has_slept_briefly_, false) || this->must_poll() || !loop_.is_idle()) {
-            loop_.await_event((std::min)(most, loop::poll_period));
-            return;
-        }
         const clock::time_point began = clock::now();
+        if (std::exchange(has_slept_briefly_, false) || this->must_poll() || !loop_.is_idle()) {
+            most = (std::min)(most, loop::poll_period);
+            if (began > this->last_query() + query_period) return loop_.await_event(most);
+        }
         wakeup_->wait((std::min)(most, longest_sleep));
         has_slept_briefly_ = clock::now() - began < loop::poll_period;
     }

@@ -218,6 +218,7 @@ protected:
         const bool has_more_queries = queries_.answer();
         return loop_->turn(wall) || has_more_queries;
     }
+    std::chrono::steady_clock::time_point last_query() const { return queries_.last_answer(); }
     void close_queries() { queries_.close(); }
     /// The sources and queries notify it, unless must_poll().
     const std::shared_ptr<detail::wakeup>& loop_wakeup() const { return wakeup_; }

@@ -266,26 +266,6 @@ TEST_CASE("the handler of such a topic skips a bad message, retries another, and
     CHECK(job.test.rows().empty());
 }
 
-/// One partition, which a test can replace or make unreadable.
-struct unreliable_topic {
-    lines records;
-    std::uint64_t next = 0;
-    bool is_failing = false, is_confirmed = true;
-    std::optional<std::string> warning = {};
-
-    static std::uint32_t partitions() { return 1; }
-    static bool ended(std::uint32_t) { return false; }
-    void seek(std::uint32_t, std::uint64_t offset) { next = offset; }
-    bool caught_up(std::uint32_t) const { return is_confirmed && next >= records.size(); }
-    std::optional<std::string> poll_warning(std::uint32_t) { return std::exchange(warning, {}); }
-    std::optional<stream::message> poll_message(std::uint32_t) {
-        if (is_failing) throw stream::source_failure("no such topic");
-        if (next >= records.size()) return std::nullopt;
-        const std::uint64_t offset = next++;
-        return stream::message{offset, records[offset]};
-    }
-};
-
 TEST_CASE("after a failure such a topic goes on, or if it is another one, begins again") {
     for (const bool is_recreated : {false, true}) {
         unreliable_topic rules{{"a", "b"}};

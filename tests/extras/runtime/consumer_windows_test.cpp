@@ -206,6 +206,17 @@ TEST_CASE("a quiet partition holds up the windows and is named, unless it is idl
     }
 }
 
+TEST_CASE("an input that is behind does not count as quiet") {
+    unreliable_topic behind{.records = {}, .is_confirmed = false};
+    windowed_job job({.partitions = 1});
+    job.loop.read("behind", behind, [](const consumer_record&) {});
+    job.click(0, 0s);
+    job.test.advance_clock(1min);
+    job.test.advance_clock(1min);
+    CHECK(has_logged(job.test, "input_stalled"));
+    CHECK(!has_logged(job.test, "windows_waiting"));
+}
+
 std::string large_user(std::size_t bytes, int number) {
     return std::to_string(number) + std::string(bytes, 'x');
 }

@@ -72,9 +72,10 @@ public:
     bool has_next() const { return has_next_; }
     /// Whether its last poll has found nothing.
     bool is_drained() const { return !has_next_ && !is_skipping_; }
-    /// Whether it has been waiting for a record for longer than the timeout.
+    /// Whether it has had no record for longer than the timeout, and is not just behind.
     bool is_quiet() const {
-        return !has_next_ && !has_ended_ && last_read_ > last_record_ + context_.timeout;
+        return !has_next_ && !has_ended_ && last_read_ > last_record_ + context_.timeout &&
+               !is_awaited();
     }
     /// Why it has stopped; empty if it has not.
     const std::string& problem() const { return problem_; }

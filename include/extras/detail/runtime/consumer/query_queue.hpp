@@ -50,12 +50,14 @@ public:
     /// Returns whether it has left some for later, so that a flood holds up no barrier.
     bool answer() {
         if (!has_waiting_) return false;
-        const auto until = read_clock_() + max_slice;
+        last_answer_ = read_clock_();
+        const auto until = last_answer_ + max_slice;
         do {
             take_first()(true);
         } while (has_waiting_ && read_clock_() < until);
         return has_waiting_;
     }
+    std::chrono::steady_clock::time_point last_answer() const { return last_answer_; }
     void close() {
         const std::lock_guard held(guard_);
         loop_thread_ = std::thread::id();
@@ -77,6 +79,7 @@ private:
 
     std::shared_ptr<wakeup> wakeup_;
     clock_reader read_clock_;
+    std::chrono::steady_clock::time_point last_answer_;
     std::mutex guard_;
     std::atomic<std::thread::id> loop_thread_; ///< none while the queue is closed
     std::atomic<bool> has_waiting_ = false;
