@@ -232,6 +232,12 @@ KEYED_STATE: Tables = {
     "that delay with 128": beside_streams(WIDE + DELAY),
     "the same if rows have": beside_streams("rows under other keys: " + DELAY),
     "that delay with an interval": beside_streams("an interval of 100 ms: " + DELAY),
+    "a counter and a": ["features: windows of a counter and a hyperloglog, over none"],
+    "with a top list": ["features: with a top list and quantiles too, over none"],
+    "p99 from the record that closes": ["features: p99 to a window's row, in intervals"],
+    "a query, while": ["features: a query at half of the full rate, median"],
+    "a query in a backlog": ["features: a query at the full rate, median"],
+    "a test of ten records": ["features: a test of ten records on the driver"],
 }
 
 CRDTS: Tables = {

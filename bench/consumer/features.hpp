@@ -37,7 +37,23 @@ inline usage read_to_end(broker& server, const input& records, window_fields fie
     return used;
 }
 
-/// Adds the rows of records a CPU second. Returns the records a second without windows.
+/// The greater median of both workers' queries, in seconds, while they read a backlog.
+inline double query_delay_in_backlog(broker& server, const input& records) {
+    job run(server, {}, records);
+    run.await_handled(1'000'000);
+    for (std::size_t worker = 0; worker < 2; ++worker) run.workers().ask(worker, "begin queries");
+    run.await_handled(records.size() * 3 / 4);
+    double delay = 0;
+    for (std::size_t worker = 0; worker < 2; ++worker) {
+        const double median = run.workers().ask(worker, "end queries").query_delay;
+        require(median > 0, "no query has found its key");
+        delay = (std::max)(delay, median);
+    }
+    run.finish();
+    return delay;
+}
+
+/// Adds the rows that read a backlog. Returns the records a second without windows.
 inline double window_rate_rows(rows& table, broker& server, workload load) {
     // A window has 600,000 records, which is about one commit's worth.
     load.records_per_ms = 10;
@@ -49,13 +65,14 @@ inline double window_rate_rows(rows& table, broker& server, workload load) {
     read(window_fields::none);
     std::puts("  measuring");
 
-    std::vector<double> none, two, four, full_rates;
+    std::vector<double> none, two, four, full_rates, query_delays;
     for (int turn = 0; turn < long_round_count; ++turn) {
         two.push_back(read(window_fields::two).cpu_rate());
         const usage used = read(window_fields::none);
         none.push_back(used.cpu_rate());
         full_rates.push_back(used.records / used.time);
         four.push_back(read(window_fields::four).cpu_rate());
+        query_delays.push_back(1e3 * query_delay_in_backlog(server, records));
     }
     const auto add_ratio = [&](const char* name, const std::vector<double>& rates, const aim& to) {
         const std::vector<double> ratios = over(rates, none);
@@ -65,6 +82,8 @@ inline double window_rate_rows(rows& table, broker& server, workload load) {
                 better::more);
     add_ratio(two_fields_row, two, {0.8, 0.95});
     add_ratio(four_fields_row, four, {0.5, 0.8});
+    table.figure("features: a query at the full rate, median", "ms", median(query_delays),
+                 {3, 0.2}, better::less, spread(query_delays));
     return median(full_rates);
 }
 
@@ -93,8 +112,8 @@ inline void query_rows(rows& table, broker& server, const workload& load, double
     print({}, used);
     table.figure(query_row, "ms", 1e3 * delay, {3, 0.2});
     // The producer shares the cores, so the job may not get the rate that it should.
-    table.figure("features: the rate during the queries, over half of the full one", "x",
-                 used.records / used.time / rate, {0.95, 0.95}, better::more);
+    table.plain("features: the rate during the queries, over half of the full one", "x",
+                used.records / used.time / rate, better::more);
 }
 
 inline void window_delay_rows(rows& table, broker& server, workload load) {
