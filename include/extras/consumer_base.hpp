@@ -62,8 +62,8 @@ public:
     template <class Source>
     void read(std::string name, Source& source,
               std::function<void(const consumer_record&)> on_record, topic_options options = {}) {
-        loop_->read(std::move(name), detail::make_source_port(source), std::move(on_record),
-                    std::move(options));
+        std::unique_ptr<detail::source_port> port = detail::make_source_port(source);
+        loop_->read(std::move(name), std::move(port), std::move(on_record), std::move(options));
         connect(source);
     }
     /// Adds a topic of which each worker reads all partitions, from their beginning and into the
@@ -73,8 +73,8 @@ public:
     template <stream::live_source Source>
     void read_everywhere(std::string name, Source& source,
                          std::function<void(const stream::message&)> on_message) {
-        loop_->read_everywhere(std::move(name), detail::make_source_port(source),
-                               std::move(on_message));
+        std::unique_ptr<detail::source_port> port = detail::make_source_port(source);
+        loop_->read_everywhere(std::move(name), std::move(port), std::move(on_message));
         connect(source);
     }
 
