@@ -321,6 +321,7 @@ COMPILING: Tables = {
     "[shards]": compile_seconds("15", *COMPILERS),
     "the two archives": each("{}: CPU seconds of the archives of example 01", COMPILERS),
     "all archives": each("{}: CPU seconds of all archives", COMPILERS),
+    "example 25": each("{}: example 25 with the library, over 0.6", COMPILERS),
     "example 01": each("{} -O0: an edit of example 01, precompiled", ("clang++-16", "g++")),
     "example 23": each("{} -O0: an edit of example 23, precompiled", ("clang++-16", "g++")),
 }

@@ -272,3 +272,7 @@ private:
 };
 
 } // namespace joinery::extras
+
+#ifndef JOINERY_COMPILED
+#include "detail/runtime/consumer/consumer_loop.ipp"
+#endif

@@ -118,7 +118,3 @@ public:
 };
 
 } // namespace joinery::extras::detail
-
-#ifndef JOINERY_COMPILED
-#include "consumer_loop.ipp"
-#endif
