@@ -206,15 +206,17 @@ TEST_CASE("a quiet partition holds up the windows and is named, unless it is idl
     }
 }
 
-TEST_CASE("an input that is behind does not count as quiet") {
+TEST_CASE("an input that is behind is named too, without the advice to set idle") {
     unreliable_topic behind{.records = {}, .is_confirmed = false};
     windowed_job job({.partitions = 1});
     job.loop.read("behind", behind, [](const consumer_record&) {});
     job.click(0, 0s);
     job.test.advance_clock(1min);
     job.test.advance_clock(1min);
-    CHECK(has_logged(job.test, "input_stalled"));
-    CHECK(!has_logged(job.test, "windows_waiting"));
+    const auto entry =
+        std::ranges::find(job.test.log(), "windows_waiting", &extras::log_record::event);
+    REQUIRE(entry != job.test.log().end());
+    CHECK(entry->message.ends_with("it is behind, or has an open transaction"));
 }
 
 std::string large_user(std::size_t bytes, int number) {

@@ -93,7 +93,10 @@ public:
         wait_ = "the job's windows wait for the input " + streams.front()->name();
         if (streams.size() > 1) wait_ += " and " + std::to_string(streams.size() - 1) + " more";
         wait_ += ", where no record has come for longer than epoch_timeout";
-        if (context_.options.idle.count() == 0) wait_ += "; the option idle lets them close";
+        if (streams.front()->is_awaited())
+            wait_ += "; it is behind, or has an open transaction";
+        else if (context_.options.idle.count() == 0)
+            wait_ += "; the option idle lets them close";
         if (is_new) context_.log(log_level::warning, "windows_waiting", wait_);
     }
     void describe(consumer_status& into) const {

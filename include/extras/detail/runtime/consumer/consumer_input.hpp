@@ -72,10 +72,9 @@ public:
     bool has_next() const { return has_next_; }
     /// Whether its last poll has found nothing.
     bool is_drained() const { return !has_next_ && !is_skipping_; }
-    /// Whether it has had no record for longer than the timeout, and is not just behind.
+    /// Whether it has had no record for longer than the timeout.
     bool is_quiet() const {
-        return !has_next_ && !has_ended_ && last_read_ > last_record_ + context_.timeout &&
-               !is_awaited();
+        return !has_next_ && !has_ended_ && last_read_ > last_record_ + context_.timeout;
     }
     /// Why it has stopped; empty if it has not.
     const std::string& problem() const { return problem_; }
