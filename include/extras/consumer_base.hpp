@@ -111,8 +111,8 @@ public:
     }
 
     /// Gives the job tumbling windows, which start at multiples of `size` since 1970. Once all key
-    /// groups have closed a window, one worker calls f(group, start, totals) with the merge of their
-    /// parts. Windows come once and in order, and empty ones are left out.
+    /// groups have closed a window, one worker calls f(group, start, totals) with the merge of
+    /// their parts. Windows come once and in order, and empty ones are left out.
     void on_window(std::chrono::milliseconds size,
                    std::function<void(std::uint32_t, stream::timestamp, const Totals&)> f)
         requires has_totals

@@ -179,7 +179,7 @@ private:
         bool has_stream = true;
         bool is_summary_stale = true; ///< it must be submitted, even if the total is the same
     };
-    /// The last result of window(), until a barrier or a restore. Records come in runs of one group.
+    /// The last result of window(), until a barrier or a restore. A group has runs of records.
     struct last_window {
         std::uint32_t group = 0;
         std::int64_t start = 0, end = 0;
