@@ -44,9 +44,11 @@ public:
 
     void merge(const stored_core& from) override {
         const auto& other = static_cast<const stored_core_impl&>(from);
-        const auto lacking = founding_.difference(other.founding_);
-        if (other.env_.layout != env_.layout || lacking == founding_)
-            throw std::runtime_error("belongs to another cluster");
+        expect_same_cluster(other);
+        if (founding_.empty() && !other.founding_.empty()) {
+            adopted_table_ = other.table_backup();
+            founding_ = other.founding_;
+        }
         other.for_each_copy([&](const answer& whole) { store_.take(whole); });
     }
     records backup() override {
@@ -67,7 +69,7 @@ public:
             log.add_parts(entry::answer, whole);
             write();
         });
-        for (auto& each : table_.backup()) made.push_back(std::move(each));
+        for (auto& each : table_backup()) made.push_back(std::move(each));
         return made;
     }
 
@@ -85,6 +87,27 @@ private:
         }
         throw std::runtime_error("no readable log of a member (a host uses the folder DATA/NAME)");
     }
+    /// The table logs what it receives in batches, so a member can store writes before the
+    /// founding. Any dot that both members have then shows that they are of one cluster.
+    void expect_same_cluster(const stored_core_impl& other) const {
+        const bool are_founded = !founding_.empty() && !other.founding_.empty();
+        if (other.env_.layout != env_.layout ||
+            (are_founded && founding_.intersection(other.founding_).empty()))
+            throw std::runtime_error("belongs to another cluster");
+        if (are_founded) return;
+        const crdt::causal_context ours = all_dots(), theirs = other.all_dots();
+        if (ours.intersection(theirs).empty())
+            throw std::runtime_error("belongs to another cluster, or a member has not caught up");
+    }
+    crdt::causal_context all_dots() const {
+        crdt::causal_context dots = founding_;
+        for (shard_id shard = 0; shard < env_.layout.shards; ++shard)
+            dots.merge(store_[shard].context);
+        return dots;
+    }
+    records table_backup() const {
+        return adopted_table_.empty() ? table_.backup() : adopted_table_;
+    }
     template <class F>
     void for_each_copy(F f) const {
         for (std::uint32_t shard = 0; shard < env_.layout.shards; ++shard) {
@@ -98,6 +121,7 @@ private:
     environment env_;
     store store_{env_, {}};
     gossip::stored_replica<table_state> table_;
+    records adopted_table_; ///< another member's, if table_ lacks the founding
     crdt::causal_context founding_;
 };
 

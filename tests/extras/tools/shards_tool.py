@@ -130,6 +130,8 @@ class Runbook(unittest.TestCase):
         for data in ("data", "new"):
             self.start("abc", "a", expect=3, data=data)
             self.await_line("abc", "cents")
+            for name in "ab":  # a write is done before all of its owners have caught up
+                self.await_tool(f"verify {data}/{name}", "512 of 512 shards complete, 3 spaces", "")
             self.kill(*"abc")
         for name in "ab":
             self.check(f"backup data/{name} last.bak", 0, "complete")
