@@ -4,6 +4,9 @@
 #include <crdt/replica_id.hpp>
 #include <wire/codec.hpp>
 
+#include <cstdint>
+#include <string>
+
 namespace replica_id_test {
 
 namespace crdt = joinery::crdt;
@@ -22,6 +25,18 @@ TEST_CASE("another name or another incarnation is another id") {
 
 TEST_CASE("ids are the same on every machine and in every year") {
     CHECK(crdt::replica_id::of("worker", 1).value == 0xf53b2b8abb1e4311U);
+}
+
+TEST_CASE("an id is the hash of the encoded name and the incarnation, at each length of the name") {
+    constexpr std::uint64_t incarnation = 0x0102030405060708U;
+    for (std::string name; name.size() < 200; name += static_cast<char>(name.size())) {
+        CAPTURE(name.size());
+        wire::writer encoded;
+        wire::put(encoded, name);
+        encoded.fixed64(incarnation);
+        const std::uint64_t hash = wire::content_hash64(encoded.bytes());
+        CHECK(crdt::replica_id::of(name, incarnation).value == hash);
+    }
 }
 
 TEST_CASE("a lease comes back from its bytes") {
