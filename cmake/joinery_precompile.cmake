@@ -60,6 +60,11 @@ block()
   set(header "${PROJECT_BINARY_DIR}/CMakeFiles/joinery_precompiled_header.dir/cmake_pch.hxx.pch")
   set(code "${PROJECT_BINARY_DIR}/precompiled_code.o")
   separate_arguments(flags NATIVE_COMMAND "${CMAKE_CXX_FLAGS} ${CMAKE_CXX_FLAGS_DEBUG}")
+  # The linker prefers this object to each unit's copy of a function. CI runs enough cases under
+  # ASan to repay optimising it.
+  if(JOINERY_CI AND JOINERY_SANITIZE MATCHES "address")
+    list(APPEND flags -O1)
+  endif()
   add_custom_command(OUTPUT "${code}"
     COMMAND ${CMAKE_CXX_COMPILER_LAUNCHER} "${CMAKE_CXX_COMPILER}" ${flags} ${joinery_sanitize}
       -w -c "${header}" -o "${code}"
