@@ -46,7 +46,7 @@ public:
     }
 
     /// Adds the other's copies, and takes its table if only that has the founding. Throws
-    /// std::runtime_error unless the two have a founding or a write in common.
+    /// std::runtime_error if it is of another cluster.
     void merge(const stored_member& other) { core_->merge(*other.core_); }
     /// Records from which a node of any name starts with these copies and this table. They have no
     /// ids to write under, since the original may have written on.

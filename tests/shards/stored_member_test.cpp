@@ -61,6 +61,18 @@ TEST_CASE("members that have stored a write before the founding merge in any ord
     } while (std::ranges::next_permutation(order).found);
 }
 
+TEST_CASE("a member that has stored neither a write nor the founding merges in either order") {
+    bank all(3, {.shards = 1});
+    member::records empty;
+    for (; !all[0].status().founded; all.net.run_for(1ms)) empty = all.disks[1]->read_all();
+    REQUIRE(all.settle());
+    const member::records founded = all.disks[0]->read_all();
+    CHECK_NOTHROW(member(founded).merge(member(empty)));
+    member merged(empty);
+    merged.merge(member(founded));
+    CHECK(merged.is_complete(0));
+}
+
 TEST_CASE("members of two clusters do not merge, with or without a stored founding") {
     const auto others = just_founded(2);
     for (const member::records& ours : just_founded(1))

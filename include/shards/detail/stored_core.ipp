@@ -96,7 +96,7 @@ private:
             throw std::runtime_error("belongs to another cluster");
         if (are_founded) return;
         const crdt::causal_context ours = all_dots(), theirs = other.all_dots();
-        if (ours.intersection(theirs).empty())
+        if (!ours.empty() && !theirs.empty() && ours.intersection(theirs).empty())
             throw std::runtime_error("belongs to another cluster, or a member has not caught up");
     }
     crdt::causal_context all_dots() const {

@@ -127,6 +127,10 @@ class Runbook(unittest.TestCase):
         self.assertNotIn("ignored:", self.check("members", 0, "STATE", "a"))
 
     def test_a_new_cluster_replaces_no_backup_unasked(self) -> None:
+        self.start("b", "a", expect=3)
+        self.await_tool("verify data/b", "data/b: whole", "")
+        self.kill("b")
+        shutil.copytree(self.folder / "data/b", self.folder / "early")
         for data in ("data", "new"):
             self.start("abc", "a", expect=3, data=data)
             self.await_line("abc", "cents")
@@ -137,6 +141,15 @@ class Runbook(unittest.TestCase):
             self.check(f"backup data/{name} last.bak", 0, "complete")
         self.check("backup new/a last.bak", 1, "--force replaces it")
         self.check("backup new/a last.bak --force", 0, "complete")
+
+        # As if b had been killed after it stored the writes, but before it stored the founding.
+        for log in self.folder.glob("data/b/shards-log-*"):
+            shutil.copy(log, self.folder / "early")
+        self.check("verify early data/a --complete", 0, "3 spaces")
+        self.check("backup early early.bak", 0, "0 of 512 shards complete, 3 spaces")
+        self.check("backup new/a early.bak", 1, "--force replaces it")
+        self.check("backup data/a early.bak", 0, "512 of 512")
+        self.check("backup early early.bak", 1, "has not caught up")
 
     def test_copysets_and_a_router(self) -> None:
         program = (BINARY, "--layout", "copysets")

@@ -63,7 +63,7 @@ void expect_replaceable(const tool_output& to, const codec& how, bool is_empty, 
         if (!is_empty) return;
     }
     throw std::runtime_error(to.name() + " stays: the member has none of its data, as after a " +
-                             "start with an empty disk; --force replaces it");
+                             "start with an empty disk, or has not caught up; --force replaces it");
 }
 
 /// How the name of a backup's replica begins.

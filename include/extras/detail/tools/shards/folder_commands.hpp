@@ -100,13 +100,13 @@ private:
     static bool has_lost(const member& now, const member& last) {
         if (is_empty(last)) return false;
         if (is_empty(now)) return true;
-        if (complete_in(last) == 0) return false;
+        const bool had_complete_shards = complete_in(last) != 0;
         try {
             last->merge(*now);
         } catch (const std::runtime_error&) {
             return true; // the cluster was founded anew
         }
-        return complete_in(now) == 0;
+        return had_complete_shards && complete_in(now) == 0;
     }
 
     /// Shows what can be read of damaged folders too, and then throws.
