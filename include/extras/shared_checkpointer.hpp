@@ -58,6 +58,7 @@ public:
     /// constructor calls it. A std::runtime_error other than storage::store_error is logged and
     /// retried for host_settings::wait_for_store. Throws what open throws, and
     /// std::invalid_argument for a wrong option or a store that may lose acknowledged writes.
+    /// With has_journals, JOINERY_CHECKPOINTER_WARM_UP_SECONDS is the default of warm_up_timeout.
     /// Precondition: the host has not run, and outlives this object.
     template <std::invocable Open>
     shared_checkpointer(host& machine, Open open, stream::checkpointer_options options)
@@ -156,6 +157,7 @@ public:
 private:
     template <class, class>
     friend class aggregating_consumer;
+    friend stream::detail::checkpointing::copy_access;
 
     template <class Open>
     shared_checkpointer(host& machine, Open&& open, stream::checkpointer_options options,
@@ -166,6 +168,7 @@ private:
         thread_->run(port_, is_suspended);
     }
 
+    detail::copy_source* source_of_copies() { return thread_->source_of_copies(); }
     void show_problems(std::vector<detail::processor_problem> problems) {
         thread_->post([this, all = std::move(problems)] { core_.processor_problems = all; });
     }

@@ -372,8 +372,10 @@ function showCheckpoints(of) {
     `has ${count(of.members.length, "member")}. This worker ${own}.`);
   const awaited = of.waiting_for.slice(0, 16).join(", ") + (of.waiting_for[16] ? " and more" : "");
   const subject = of.open_epoch ? "Epoch " + of.open_epoch : "The job";
+  const cold = Object.entries(of.warming_up ?? {}).map(([name, done]) => `${name} (${done} %)`);
   write(at("progress"), of.restored_bytes < of.restore_bytes ?
     `The restore has read ${bytes(of.restored_bytes)} of ${bytes(of.restore_bytes)}.` :
+    cold.length ? `A rescale waits for the warm-up of ${cold.join(", ")}.` :
     awaited ? `${subject} waits for ${awaited}.` :
     of.open_epoch ? subject + " is open." : "No epoch is open here.");
   const pinned = Object.entries(of.savepoints).map(([name, epoch]) => `${name} (epoch ${epoch})`);

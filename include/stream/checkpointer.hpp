@@ -144,6 +144,9 @@ public:
     gossip::statistics statistics() const { return core_->statistics(); }
 
 private:
+    friend detail::checkpointing::copy_access;
+    detail::checkpointing::copy_source* source_of_copies() { return core_->source_of_copies(); }
+
     std::unique_ptr<detail::checkpointing::core> core_;
 };
 

@@ -51,6 +51,15 @@ struct checkpointer_options {
     bool has_journals = false;
     /// Further inputs, each with a key group. The member that owns the group reads the input.
     std::map<std::string, std::uint32_t> tied_inputs = {};
+
+    // These two need has_journals and keyed_state::follow. A rolling update can set or remove them.
+
+    /// With a value, a join or a stop waits up to this long while the next owners load their
+    /// groups, and the job keeps running.
+    std::optional<gossip::duration> warm_up_timeout = {};
+    /// Each member also keeps copies of the groups that it would get if any one member were lost.
+    /// That doubles its local state. Needs warm_up_timeout.
+    bool has_failover_copies = false;
 };
 
 using containers::get;

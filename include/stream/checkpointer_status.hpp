@@ -64,11 +64,18 @@ struct checkpointer_status {
     /// Why a commit has been due for longer than the timeout. It is empty while none is overdue.
     std::string stall_cause = {};
     /// Why this worker cannot be a member: the store has lost a commit or has not taken its writes,
-    /// or its processor hangs. It is empty otherwise.
+    /// its processor hangs, or it is new and has yet to warm up. It is empty otherwise.
     std::string unready_cause = {};
     std::vector<std::string> problem_events = {}; ///< the log event of each of the problems
     /// Of the journals that this worker's last restore has fetched: all, and those polled so far.
     std::uint64_t restore_bytes = 0, restored_bytes = 0;
+
+    // With the option warm_up_timeout:
+    std::vector<std::string> planned_members = {}; ///< of the next generation; empty without a plan
+    /// Up to eight of those for whom the rescale waits, each with its progress in percent.
+    std::map<std::string, std::uint32_t> warming_up = {};
+    std::uint32_t copied_groups = 0;  ///< that this worker follows without owning them
+    std::uint64_t copy_lag_bytes = 0; ///< of their journals, which it has yet to load
 };
 
 /// An entry for the program's log.

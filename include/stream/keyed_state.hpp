@@ -49,6 +49,7 @@ using containers::get;
 ///     begin       state.repair(begin.damaged_groups)
 ///     barrier     snapshot.journals = state.seal(epoch)
 ///     committed   state.commit(committed.epoch)
+///     each turn   state.follow(checkpoints), for the option warm_up_timeout
 ///
 /// A call out of this order throws std::logic_error. A failure of the local store, and stored
 /// entries of another type, throw keyed_state_error. One thread at a time may use a state and its
@@ -110,7 +111,7 @@ public:
     template <class Checkpointer, class Summary>
     bool restore(Checkpointer& checkpoints, const checkpoint_restore<Summary>& from,
                  const std::optional<group_list>& groups = {}) {
-        checkpoints.fetch(from.generation, begin_restore(from, groups));
+        begin_warm_restore(checkpoints, from, groups);
         while (!is_restored()) {
             if (const auto part = checkpoints.poll_part(from.generation, std::chrono::seconds(1)))
                 load(*part);
@@ -124,22 +125,34 @@ public:
     template <class Summary>
     group_list begin_restore(const checkpoint_restore<Summary>& from,
                              const std::optional<group_list>& groups = {}) {
-        if (from.journals.size() < from.groups.size())
-            detail::keyed::refuse_call("the checkpointer needs the option has_journals");
-        generation_ = from.generation;
-        if (!groups) return core_->begin_restore(from.journals, from.epoch);
-        std::map<std::uint32_t, checkpoint_journal> chosen;
-        for (const std::uint32_t each : *groups) {
-            if (!from.journals.contains(each))
-                detail::keyed::refuse_call("restore has got a key group of another member");
-            chosen[each] = from.journals.at(each);
-        }
-        return core_->begin_restore(chosen, from.epoch);
+        group_list missing;
+        for (const auto& each : restore_groups(from, groups, 0)) missing.push_back(each.first);
+        return missing;
+    }
+    /// begin_restore and `fetch` in one call, which fetches only what the copies of follow() lack.
+    template <class Checkpointer, class Summary>
+    void begin_warm_restore(Checkpointer& checkpoints, const checkpoint_restore<Summary>& from,
+                            const std::optional<group_list>& groups = {}) {
+        if (auto* source = detail::checkpointing::find_copy_source(checkpoints))
+            source->fetch_from(from.generation,
+                               restore_groups(from, groups, source->lineage_of(from.generation)));
+        else
+            checkpoints.fetch(from.generation, begin_restore(from, groups));
     }
     void load(const checkpoint_part& part) { core_->load(part); }
     bool is_restored() const { return core_->is_restored(); }
     /// Of the last restore; 0 until that is complete.
-    std::uint64_t generation() const { return is_restored() ? generation_ : 0; }
+    std::uint64_t generation() const { return is_restored() ? core_->generation() : 0; }
+
+    /// Keeps copies of the groups that this worker may get next. Call it in each turn, also on
+    /// standby, and for only one state of a worker. It does a bounded piece of work and never waits
+    /// for the store. False if there was none, as always without the option warm_up_timeout.
+    /// On standby it gives up the groups of the last restore.
+    template <class Checkpointer>
+    bool follow(Checkpointer& checkpoints) {
+        auto* source = detail::checkpointing::copy_access::of(checkpoints);
+        return source != nullptr && core_->follow(*source);
+    }
 
     /// Ends an epoch, at its barrier. Each epoch needs this call, even if nothing has changed.
     [[nodiscard]] std::map<std::uint32_t, checkpoint_append> seal(std::uint64_t epoch) {
@@ -172,9 +185,24 @@ private:
     Table open(std::uint8_t id) {
         return Table(core_->add_table<typename Table::layer>(id));
     }
+    template <class Summary>
+    detail::checkpointing::journal_offsets restore_groups(const checkpoint_restore<Summary>& from,
+                                                          const std::optional<group_list>& groups,
+                                                          std::uint64_t lineage) {
+        if (from.journals.size() < from.groups.size())
+            detail::keyed::refuse_call("the checkpointer needs the option has_journals");
+        if (!groups)
+            return core_->begin_restore(from.journals, from.generation, from.epoch, lineage);
+        std::map<std::uint32_t, checkpoint_journal> chosen;
+        for (const std::uint32_t each : *groups) {
+            if (!from.journals.contains(each))
+                detail::keyed::refuse_call("restore has got a key group of another member");
+            chosen[each] = from.journals.at(each);
+        }
+        return core_->begin_restore(chosen, from.generation, from.epoch, lineage);
+    }
 
     std::unique_ptr<detail::keyed::state_core> core_;
-    std::uint64_t generation_ = 0;
 };
 
 /// For the consumer.

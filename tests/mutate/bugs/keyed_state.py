@@ -13,8 +13,8 @@ OUTBOX, QUEUE = "outbox.hpp", "detail/outbox/batch_queue.hpp"
 
 KEYED: dict[str, list[Edit]] = {
     "version_without_generation": [
-        (GROUP, "if (stored_version_ == journal.version) return;",
-         "@ if (BUG && is_loaded() && stored_version_->epoch == journal.version.epoch) return;"),
+        *instead(GROUP, "stored_version_ == journal.version",
+                 "is_loaded() && stored_version_->epoch == journal.version.epoch"),
         *instead(GROUP, "std::ranges::count(layers_, journal.version, &layer::version) != 0",
                  "true"),
     ],
@@ -28,7 +28,7 @@ KEYED: dict[str, list[Edit]] = {
         "detail/checkpointer/transitions.hpp", "next.checkpoints = std::move(kept);",
         "for (const auto& each : kept.back().content.objects) "
         "if (!kept[0].content.objects.contains(each.first)) next.garbage.insert(each.first);"),
-    "parts_as_they_arrive": instead(GROUP, "part.offset - journal_.begin", "staged_bytes_"),
+    "parts_as_they_arrive": instead(GROUP, "part.offset - staged_from_", "staged_bytes_"),
     "write_through": before(GROUP, "std::string().swap(swept_); return made;",
                             "store_.apply(id_, sealed.records());"),
     "commit_all": instead(GROUP, "layers_.front().version.epoch <= epoch", "true"),
@@ -46,11 +46,10 @@ KEYED: dict[str, list[Edit]] = {
     "open_layer_survives": unless(CORE, "each.second->forget();"),
     "unheard_commit_dropped": unless(GROUP, "commit(journal.version.epoch);"),
     "cleared_keeps_version": [
-        (GROUP, "staged_bytes_ = 0; play_if_staged();",
+        (GROUP, "drop_staged(); finish_if_played();",
          "@ if (BUG) stored_version_ = journal.version;")],
     "load_over_old": unless(GROUP, "store_.clear(id_);"),
-    "versions_survive_error": instead(CORE, "keeps_groups && journals.contains(id)",
-                                      "journals.contains(id)"),
+    "versions_survive_error": unless(CORE, "copies_.retain(0);"),
 }
 
 DELIVERY: dict[str, list[Edit]] = {

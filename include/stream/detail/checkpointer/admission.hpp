@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -15,9 +16,11 @@ namespace joinery::stream::detail::checkpointing {
 /// Chooses the members of the next generation from the replies of a roll call.
 class admission {
 public:
-    /// `restore_timeout` is the timeout with which the present generation began.
+    /// `restore_timeout` is the timeout with which the present generation began. With
+    /// `invited`, other standbys are admitted only if the job cannot do without them.
     admission(const roll_call& replies, const head& current, crdt::replica_id caller,
-              std::size_t min_members, duration restore_timeout, bool is_overdue) {
+              std::size_t min_members, duration restore_timeout, bool is_overdue,
+              const std::optional<std::set<crdt::replica_id>>& invited) {
         std::vector<const reply*> standbys;
         for (const member_record& each : current.members) {
             const auto found = replies.replies().find(each.id);
@@ -30,11 +33,13 @@ public:
                 standbys.insert(id == caller ? standbys.begin() : standbys.end(), &each);
 
         has_stragglers_ = drop_stragglers(standbys.size(), ms_of(restore_timeout));
+        const bool is_planned =
+            invited && !has_stragglers_ && keep_only(*invited, standbys, min_members);
         const bool has_vacancy = has_stragglers_ || (current.awaits_rescale() &&
                                                      chosen_.size() < current.members.size());
         // A process in a crash loop is new each time, so recovery alone admits nobody.
-        const bool admits = !standbys.empty() &&
-                            (chosen_.size() < min_members || has_vacancy || replies.has_joiner());
+        const bool admits = !standbys.empty() && (chosen_.size() < min_members || has_vacancy ||
+                                                  is_planned || replies.has_joiner());
         if (admits) chosen_.insert(chosen_.end(), standbys.begin(), standbys.end());
         // Only the caller is known to reach them all.
         choose_leader(is_overdue || admits ? std::optional(caller) : std::nullopt);
@@ -51,6 +56,15 @@ private:
     using reply = roll_call::reply;
     static constexpr std::uint64_t straggler_factor = 3;
 
+    /// Returns false, and keeps all, if the invited are too few.
+    bool keep_only(const std::set<crdt::replica_id>& invited, std::vector<const reply*>& standbys,
+                   std::size_t min_members) const {
+        std::vector<const reply*> kept = standbys;
+        std::erase_if(kept, [&](const reply* it) { return !invited.contains(it->worker.id); });
+        if (chosen_.size() + kept.size() < min_members) return false;
+        standbys = std::move(kept);
+        return true;
+    }
     /// A slow restore differs from a hung one only beside the others. A standby counts as quick, so
     /// that it can replace a job's only member.
     bool drop_stragglers(std::size_t standbys, std::uint64_t timeout_ms) {

@@ -8,6 +8,7 @@
 #include "recovery.hpp"
 #include "restore_timer.hpp"
 #include "store_probe.hpp"
+#include "warm_up.hpp"
 
 #include <algorithm>
 #include <cassert>
@@ -30,6 +31,7 @@ namespace joinery::stream::detail::checkpointing {
 ///     link        the head
 ///     as_member   this worker's share of the head's generation, if it is a member
 ///     as_leader   the epochs of that generation, if it is the first member
+///     copies      the groups that this worker may get next
 ///     janitor_    erases old objects for the leader
 ///     recovery_   when to replace the generation
 class coordinator {
@@ -46,6 +48,7 @@ public:
     restore_timer restore{shared};
     std::optional<member> as_member;
     std::optional<leader> as_leader;
+    warm_up copies{shared, peers, link};
 
     std::deque<request> answers; ///< they wait for the next turn, which knows the time
     std::optional<member::event> final_event;
@@ -101,7 +104,7 @@ public:
                            std::to_string(epoch) + " is replayed");
         if (!shared.inputs.to_add().empty() && head_.sequence != 0 && error.empty())
             shared.log(true, "stopped_uncommitted",
-                       "this worker stops before it has added " + new_inputs());
+                       "this worker stops before it has added " + new_inputs_text(shared));
         final_event = checkpoint_stopped{std::move(error), is_uncommitted};
     }
 
@@ -115,6 +118,8 @@ public:
         if (cause.empty() && !as_member) cause = shared.first_problem({"restore_overdue"});
         if (cause.empty() && !probe_.has_verdict() && !final_event)
             cause = "this worker has yet to write to the store";
+        if (cause.empty() && !final_event && copies.awaits_admission())
+            cause = "this worker is new, and warms up before it joins";
         return cause;
     }
 
@@ -127,9 +132,6 @@ private:
     void log_failure() {
         diagnostics_.log_failure(as_member ? &as_member->known() : nullptr,
                                  final_event.has_value());
-    }
-    std::string new_inputs() const {
-        return listed({shared.inputs.to_add().begin(), shared.inputs.to_add().end()});
     }
     /// Contact with a member of the stored job proves that this worker has the job's secret.
     bool has_contact() const {
@@ -166,7 +168,7 @@ private:
         const bool is_on_time =
             timer_.elapsed() < head_.timeout() / 4 && as_member->known().last_epoch() == 0;
         const bool is_calm = is_on_time && !as_member->awaits_head() && recovery_->cause().empty();
-        return is_calm ? *shared.options.head_read_interval : usual;
+        return is_calm && !copies.needs_heads() ? *shared.options.head_read_interval : usual;
     }
 
     void run_generation() {
@@ -178,6 +180,7 @@ private:
                 peers.post({head_.members.data(), 1}, as_member->next_message());
             if (as_leader) as_leader->advance();
         } while (!peers.messages.empty());
+        copies.advance(as_member ? as_member->reserved_connections() : 0);
         // A store that has failed over may still need what the last known head calls garbage.
         if (as_leader && link.is_readable()) janitor_.advance(head_);
         if (!as_member) return;
@@ -277,6 +280,12 @@ private:
             if (received.number > head_.sequence) link.hurry();
         } else if (received.what == call::kind::other_store) {
             diagnostics_.on_other_store(from);
+        } else if (received.what == call::kind::plan) {
+            copies.on_plan(from, received);
+        } else if (received.what == call::kind::progress) {
+            if (as_leader) as_leader->on_progress(from, received);
+        } else if (received.what == call::kind::lost_object) {
+            if (as_member) as_member->on_lost_object(received.object);
         } else if (received.is_reply()) {
             const bool has_other_store = recovery_->on_reply(from, received) ||
                                          (as_leader && as_leader->on_reply(from, received));
@@ -324,6 +333,8 @@ private:
             if (link.is_unsupported()) stop_if_unsupported(done);
         } else if (done.key == shared.keys.of_pause()) {
             if (as_leader) as_leader->pause.answered(done);
+        } else if (copies.reader && copies.reader->awaits(done)) {
+            copies.reader->answered(std::move(done));
         } else if (as_member) {
             as_member->answered(std::move(done));
         }
@@ -341,14 +352,16 @@ private:
     }
     /// Members learn of the leader's commits from its notices.
     void announce_head(const head& former) {
-        if (as_leader && head_.generation == former.generation && !head_.is_finished) return;
+        const bool is_due = head_.is_finished || copies.should_announce(former);
+        if (as_leader && head_.generation == former.generation && !is_due) return;
         for (const auto& each : peers.live)
             peers.send(each.first, {call::kind::new_head, head_.sequence});
     }
     void apply_head(const head& former) {
         shared.inputs.on_head(head_, head_.generation != former.generation);
+        copies.on_head(former, epoch);
         on_commit(head_.epoch, head_.kind);
-        stop_if_misfit(misfit());
+        stop_if_misfit(job_misfit(shared, head_, peers.self.id));
         if (head_.is_finished && !final_event) {
             shared.log(false, "finished",
                        "the job has finished at epoch " + std::to_string(head_.epoch));
@@ -363,18 +376,6 @@ private:
             janitor_.sweep_soon();
         if (as_member) as_member->on_head(head_);
         if (as_leader) as_leader->on_head();
-    }
-    std::string misfit() const {
-        if (head_.owners.size() != shared.options.key_groups)
-            return "it began with " + std::to_string(head_.owners.size()) + " key groups, not " +
-                   std::to_string(shared.options.key_groups) + ", and that number cannot change";
-        if (auto why = feature_misfit(shared, head_, peers.self.id); !why.empty()) return why;
-        if (head_.is_finished && !shared.inputs.to_add().empty())
-            return "it has finished without " + new_inputs();
-        // During a rollout, a member may lack a field that only other members' groups have.
-        const summary_bytes& summary = head_.latest().summary;
-        const bool may_skip_fields = head_.is_member(peers.self.id) || shared.is_stopping;
-        return may_skip_fields && shared.codec.is_readable(summary) ? "" : shared.fault_of(summary);
     }
     void leave_generation() {
         if (as_member) {
@@ -446,7 +447,8 @@ private:
             return next;
         }
         if (recovery_->has_replies()) {
-            if (auto next = recovery_->successor(reply_to({.value = capability::all}))) {
+            const call own_reply = reply_to({.value = capability::all});
+            if (auto next = recovery_->successor(own_reply, copies.next_plan())) {
                 if (next->is_member(peers.self.id) && !shared.is_stopping) promise_to_stay();
                 return next;
             }

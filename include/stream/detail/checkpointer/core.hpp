@@ -8,6 +8,7 @@
 #include "../../checkpointer_events.hpp"
 #include "../../checkpointer_options.hpp"
 #include "../../checkpointer_status.hpp"
+#include "copy_source.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -55,6 +56,7 @@ public:
     virtual void add_input(std::string name, std::optional<std::uint32_t> group) = 0;
     virtual void forget_input(std::string name) = 0;
     virtual void stop() = 0;
+    virtual copy_source* source_of_copies() = 0;
 
     virtual std::optional<stream::checkpoint_request> poll_request() = 0;
     virtual void answered(stream::checkpoint_request done) = 0;

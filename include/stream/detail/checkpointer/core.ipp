@@ -18,7 +18,7 @@ inline void require(bool holds, const char* what) {
 }
 
 /// Passes each call to its part. What follows from a call happens in the next turn.
-class core_impl final : public core {
+class core_impl final : public core, copy_source {
 public:
     core_impl(const gossip::config& settings, std::uint64_t seed, checkpointer_options options,
               summary_codec codec)
@@ -42,7 +42,7 @@ public:
         return worker_.owes_standby || (worker_.as_member && worker_.as_member->can_poll());
     }
     void fetch(std::uint64_t generation, const std::vector<std::uint32_t>& groups) override {
-        if (member* own = member_of(generation)) own->fetch(groups);
+        if (member* own = member_of(generation)) own->journals_to_fetch().add(groups);
     }
     std::optional<checkpoint_part> poll_part(std::uint64_t generation) override {
         if (!is_fetching(generation)) return std::nullopt;
@@ -86,6 +86,29 @@ public:
     }
     void forget_input(std::string name) override { worker_.shared.inputs.forget(std::move(name)); }
     void stop() override { is_due_ = worker_.shared.is_stopping = true; }
+
+    copy_source* source_of_copies() override {
+        return worker_.shared.options.warm_up_timeout ? this : nullptr;
+    }
+    std::uint64_t lineage_of(std::uint64_t generation) override {
+        return worker_.copies.lineage_of(generation);
+    }
+    void fetch_from(std::uint64_t generation, const journal_offsets& offsets) override {
+        if (member* own = member_of(generation)) own->journals_to_fetch().add_tails(offsets);
+    }
+    bool can_poll_copy() const override {
+        return !worker_.copies.has_polled() || (may_follow() && worker_.copies.can_poll());
+    }
+    std::optional<copy_event> poll_copy() override {
+        std::optional<copy_event> next = worker_.copies.poll(may_follow());
+        is_due_ = is_due_ || next.has_value();
+        return next;
+    }
+    void fetch_copies(std::uint64_t generation, const journal_offsets& offsets) override {
+        auto& reader = worker_.copies.reader;
+        if (reader && generation == current().generation) reader->fetch(offsets);
+        is_due_ = true;
+    }
 
     std::optional<request> poll_request() override { return pop_front(worker_.shared.requests); }
     void answered(request done) override {
@@ -164,6 +187,7 @@ public:
         }
         result.stall_cause = worker_.shared.first_problem({"commit_overdue"});
         result.unready_cause = worker_.unready_cause();
+        worker_.copies.describe(result);
         return result;
     }
     std::vector<gossip::peer> members() const override { return worker_.peers.engine.members(); }
@@ -173,6 +197,10 @@ private:
     const head& current() const { return worker_.link.current(); }
     bool is_member_of(std::uint64_t generation) const {
         return worker_.as_member && !worker_.final_event && generation == current().generation;
+    }
+    bool may_follow() const {
+        if (worker_.final_event || worker_.owes_standby) return false;
+        return !worker_.as_member || worker_.as_member->phase() == checkpointer_phase::running;
     }
     member* member_of(std::uint64_t generation) {
         is_due_ = true;
@@ -192,11 +220,15 @@ inline void check_options(const checkpointer_options& given) {
     require(given.object_bytes >= 1 && given.object_bytes <= max_value,
             "object_bytes is 1 byte to 16 MiB");
     require(given.metadata.size() <= 512, "metadata has at most 512 bytes");
+    require(given.has_journals || !given.warm_up_timeout, "warm_up_timeout needs has_journals");
+    require(given.warm_up_timeout || !given.has_failover_copies,
+            "has_failover_copies needs warm_up_timeout");
     for (const auto& each : given.tied_inputs)
         require(each.second < given.key_groups, "an input is tied to a group beyond key_groups");
-    for (const duration each : {given.interval, given.epoch_timeout, given.head_timeout,
-                                given.join_delay, given.roll_call, given.verify_interval,
-                                given.head_read_interval.value_or(given.interval)})
+    for (const duration each :
+         {given.interval, given.epoch_timeout, given.head_timeout, given.join_delay,
+          given.roll_call, given.verify_interval, given.head_read_interval.value_or(given.interval),
+          given.warm_up_timeout.value_or(given.interval)})
         require(each >= std::chrono::milliseconds(1) &&
                     each <= std::chrono::milliseconds(max_wait_ms),
                 "each time is 1 ms to 24 hours");

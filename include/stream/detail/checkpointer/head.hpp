@@ -27,6 +27,8 @@ inline constexpr std::uint64_t max_wait_ms = 86'400'000;
 inline constexpr const char* journals_feature = "has_journals";
 inline constexpr const char* ties_feature = "tied_inputs";
 
+using group_set = std::set<std::uint32_t>;
+
 /// One run of a worker.
 struct member_record {
     crdt::replica_id id;

@@ -4,6 +4,7 @@
 #include "commit_pause.hpp"
 #include "last_epoch_gate.hpp"
 #include "open_epoch.hpp"
+#include "rescale_planner.hpp"
 #include "roll_call.hpp"
 
 #include <algorithm>
@@ -33,6 +34,8 @@ public:
           open_(head_) {
         assert(head_.index_of(peers.self.id) == 0);
         if (!has_taken_new_inputs()) inputs_due_ = entered_;
+        if (const auto timeout = shared.options.warm_up_timeout)
+            planner_.emplace(shared, peers, head_, *timeout);
     }
 
     commit_pause pause;
@@ -48,6 +51,7 @@ public:
         if (received.has_confirmed_last) confirmed_.insert(index);
         gate_.on_report(index, extension.has_damage, checks);
         has_leaver_ = has_leaver_ || received.is_stopping;
+        if (planner_ && received.is_stopping) planner_->on_leaver(index);
         if (received.wanted <= open_.epoch() + 1) wanted_ = (std::max)(wanted_, received.wanted);
         if (received.epoch < open_.epoch() || (received.epoch == open_.epoch() && open_.has(index)))
             return;
@@ -59,6 +63,9 @@ public:
     /// Returns true if the reply shows that the worker uses another store.
     bool on_reply(crdt::replica_id from, const call& reply) {
         return standbys_ && standbys_->on_reply(from, reply);
+    }
+    void on_progress(crdt::replica_id from, const call& reply) {
+        if (planner_) planner_->on_progress(from, reply);
     }
 
     /// Closes the open epoch if the head has committed it.
@@ -83,6 +90,8 @@ public:
         if (!standbys_ && transport_.live.size() >= head_.members.size())
             standbys_.emplace(context_, transport_, link_, head_.members);
         if (standbys_) standbys_->advance();
+        if (planner_ && !has_begun_last()) planner_->update(standbys_, wants_rescale());
+        if (planner_) planner_->announce();
         const epoch_kind wanted = wanted_kind();
         const bool is_last_due = wanted != epoch_kind::regular && !has_begun_last();
         // A check during a restore could be old by its end, and no epoch commits before that.
@@ -180,11 +189,15 @@ private:
         const bool is_idle = !last.has_open_input();
         if (!head_.inputs.empty() && last.inputs.size() == head_.inputs.size() && is_idle)
             return epoch_kind::end;
+        const bool rescales = planner_ ? planner_->is_due() : wants_rescale();
+        return rescales ? epoch_kind::rescale : epoch_kind::regular;
+    }
+    bool wants_rescale() const {
+        const bool is_idle = !head_.latest().has_open_input();
         const bool may_add_inputs =
             head_.has_committed() && inputs_due_ && (is_idle || link_.clock() >= *inputs_due_);
-        const bool rescales = has_leaver_ || (standbys_ && standbys_->has_joiner()) ||
-                              (may_add_inputs && head_.has_new_input());
-        return rescales ? epoch_kind::rescale : epoch_kind::regular;
+        return has_leaver_ || (standbys_ && standbys_->has_joiner()) ||
+               (may_add_inputs && head_.has_new_input());
     }
     time_point regular_epoch_due(bool is_last_due) const {
         if (wanted_ >= open_.epoch()) return gate_.hold_until();
@@ -213,6 +226,7 @@ private:
     last_epoch_gate gate_;
     bool awaits_restores_ = false; ///< before the check for a last epoch
     std::optional<roll_call> standbys_;
+    std::optional<rescale_planner> planner_;
     std::set<std::string> forgotten_inputs_;
     std::string misfit_;
 

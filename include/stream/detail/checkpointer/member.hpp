@@ -9,6 +9,7 @@
 #include "scrubber.hpp"
 #include "upload.hpp"
 
+#include <cstddef>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -80,6 +81,8 @@ public:
     /// Why this program cannot keep the summary of one of its key groups; empty if it can.
     const std::string& misfit() const { return misfit_; }
     bool has_failed() const { return has_failed_; }
+    /// How many of the worker's connections a follower must leave to it.
+    std::size_t reserved_connections() const { return upload_ ? 6 : 4; }
     checkpointer_phase phase() const {
         using enum checkpointer_phase;
         return has_failed_            ? failed
@@ -108,11 +111,11 @@ public:
         const std::uint64_t begun = known_.epoch + (known_.next ? 1 : 0);
         return polled_commit_ < known_.epoch || (polled_begin_ < begun && !has_failed_);
     }
-    void fetch(const std::vector<std::uint32_t>& groups) {
+    journal_fetch& journals_to_fetch() {
         if (!is_delivered_ || submitted_ != restored_epoch_)
             throw std::invalid_argument(
                 "checkpointer: fetch comes after a restore, and before its first submit");
-        journals_.add(groups);
+        return journals_;
     }
     journal_fetch& journals() { return journals_; }
     const journal_fetch& journals() const { return journals_; }
@@ -157,6 +160,8 @@ public:
         requested_check_ = number;
         presence_.start();
     }
+    /// A follower could not read this object.
+    void on_lost_object(const object_name& name) { scrubber_.verify_now(name); }
     void answered(request done) {
         if (presence_.awaits(done)) return presence_.answered(std::move(done));
         if (!io_.awaits(done)) return scrubber_.answered(std::move(done));
@@ -173,6 +178,7 @@ public:
         if (download_) download_->advance(io_);
         if (download_ && download_->is_complete()) finish_download();
         journals_.advance(io_);
+        journals_.log_progress();
         if (waiting_ && submitted_ == known_.epoch + 1 && known_.kind == epoch_kind::regular)
             begin_upload(*std::exchange(waiting_, std::nullopt));
         if (upload_ && upload_->advance(io_) && !awaits_inputs()) {

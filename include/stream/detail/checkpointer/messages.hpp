@@ -6,10 +6,12 @@
 #include "head.hpp"
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
 #include <variant>
+#include <vector>
 
 namespace joinery::stream::detail::checkpointing {
 
@@ -58,8 +60,9 @@ struct report {
 /// What a worker can read beyond the messages of release 0.5. It announces these bits in each
 /// question, and gets an extension only if it has.
 struct capability {
-    static constexpr std::uint64_t extended_calls = 1, extended_messages = 2, checks = 4;
-    static constexpr std::uint64_t all = extended_calls | extended_messages | checks;
+    static constexpr std::uint64_t extended_calls = 1, extended_messages = 2, checks = 4,
+                                   warm_up = 8;
+    static constexpr std::uint64_t all = extended_calls | extended_messages | checks | warm_up;
 };
 
 /// An extension is present if bytes remain.
@@ -151,26 +154,69 @@ struct worker_state {
     }
 };
 
+using warm_up_progress = std::map<crdt::replica_id, std::uint32_t>; ///< in percent
+
+/// Who will be in the next generation, so that they can warm up.
+struct rescale_plan {
+    static constexpr std::uint32_t warm = 100; ///< percent
+
+    std::uint64_t number = 0;             ///< rises within a generation
+    std::set<std::uint32_t> leavers = {}; ///< indexes of members
+    std::set<crdt::replica_id> joiners = {};
+    warm_up_progress cold = {}; ///< some of those that the leader waits for
+
+    std::uint64_t name_in(const head& current) const { return wire::mix(current.token(), number); }
+    /// In the order in which groups are assigned to them.
+    std::vector<crdt::replica_id> members_after(const head& current) const {
+        std::vector<crdt::replica_id> ids;
+        for (std::uint32_t index = 0; index < current.members.size(); ++index)
+            if (!leavers.contains(index)) ids.push_back(current.members[index].id);
+        ids.insert(ids.end(), joiners.begin(), joiners.end());
+        return ids;
+    }
+    void write(wire::writer& w) const { put_all(w, number, leavers, joiners, cold); }
+    void read(wire::reader& r) { get_all(r, number, leavers, joiners, cold); }
+};
+
 /// One datagram, which may be lost.
 struct call {
-    enum class kind : std::uint8_t { question, ready, not_ready, new_head, other_store };
+    enum class kind : std::uint8_t {
+        question,
+        ready,
+        not_ready,
+        new_head,
+        other_store,
+        // These need capability::warm_up.
+        plan,
+        progress,
+        lost_object
+    };
 
     /// A question with this number belongs to no roll call, and asks only for capabilities.
     static constexpr std::uint64_t greeting = 0;
 
     kind what = kind::question;
-    std::uint64_t number = 0; ///< of the roll call, or the head's sequence
-    /// A question has the caller's capabilities here, and a reply the ms on standby.
+    /// That of the roll call, or the head's sequence. A plan has the generation's token here, and
+    /// progress the plan's name.
+    std::uint64_t number = 0;
+    /// A question has the caller's capabilities here, a reply the ms on standby, and progress the
+    /// percent.
     std::uint64_t value = 0;
     std::optional<worker_state> state = {}; ///< the extension of a reply
+    rescale_plan plan = {};
+    object_name object = {};
 
     bool is_reply() const { return what == kind::ready || what == kind::not_ready; }
     void write(wire::writer& w) const {
         put_all(w, what, number, value);
+        if (what == kind::plan) put_all(w, plan);
+        if (what == kind::lost_object) put_all(w, object);
         if (state) put_all(w, *state);
     }
     void read(wire::reader& r) {
         get_all(r, what, number, value);
+        if (what == kind::plan) get_all(r, plan);
+        if (what == kind::lost_object) get_all(r, object);
         get_extension(r, state);
     }
 };

@@ -55,6 +55,7 @@ public:
     }
 
     void get(const object_name& name, const object_info& info) { add(name, info, std::nullopt); }
+    void cancel(const object_name& name) { open_.erase(context_.keys.of_object(name)); }
     object_info put(const object_name& name, std::string value) {
         const object_info info = object_info::of(value);
         add(name, info, std::move(value));

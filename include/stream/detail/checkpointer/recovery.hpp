@@ -90,12 +90,12 @@ public:
 
     bool has_replies() const { return call_ && call_->is_over(); }
     /// The head that follows from the roll call: the next generation, or more time for a restore.
-    std::optional<head> successor(const call& own_reply) {
+    std::optional<head> successor(const call& own_reply, const rescale_plan* planned) {
         assert(has_replies());
         call_->add(transport_.self, own_reply);
         if (has_lost_commit()) return std::nullopt;
         const admission chosen(*call_, head_, transport_.self.id, context_.options.min_members,
-                               first_timeout_, timer_.is_overdue());
+                               first_timeout_, timer_.is_overdue(), invited(planned));
         head next = head_;
         if (!chosen.has_stragglers() && only_restores_slowly()) {
             next.timeout_ms = timer_.timeout_after_expiry_ms();
@@ -118,7 +118,10 @@ public:
         }
         adopt_features(context_, next);
         context_.inputs.add_to(next);
-        begin_generation(next, std::move(members), reason());
+        if (context_.options.warm_up_timeout || planned != nullptr)
+            begin_predicted_generation(next, std::move(members), reason());
+        else
+            begin_generation(next, std::move(members), reason());
         back_off(next, is_retry);
         return next;
     }
@@ -139,6 +142,16 @@ private:
         if (head_.awaits_rescale() && link_.unchanged_for() >= after_stop)
             return "a planned restart";
         return link_.unchanged_for() > options.head_timeout ? "the head has stood still" : "";
+    }
+
+    /// The standbys that can join without a long restore; nothing if any may join. A recovery
+    /// invites nobody, unless recoveries have kept a worker out for a whole warm-up.
+    std::optional<std::set<crdt::replica_id>> invited(const rescale_plan* planned) const {
+        if (head_.awaits_rescale())
+            return planned != nullptr ? std::optional(planned->joiners) : std::nullopt;
+        const auto& timeout = context_.options.warm_up_timeout;
+        if (!timeout || call_->has_joiner(*timeout)) return std::nullopt;
+        return std::set<crdt::replica_id>();
     }
 
     // Older members call first, then the other workers by their ids.

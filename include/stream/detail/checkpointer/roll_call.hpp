@@ -59,11 +59,13 @@ public:
     bool is_eligible(const reply& it) const {
         return it.is_ready && store_of(it) >= store_match::unproven;
     }
-    /// Whether a worker that is no member has proved its store, and stood by for the head's delay.
-    bool has_joiner() const {
+    /// Whether a worker that is no member has proved its store, and stood by for the head's delay
+    /// and for `least`.
+    bool has_joiner(duration least = {}) const {
         const head& current = link_.current();
+        const std::uint64_t delay_ms = (std::max)(current.delay_ms, ms_of(least));
         for (const auto& [id, each] : replies_)
-            if (each.is_ready && each.standby_ms >= current.delay_ms && !current.is_member(id) &&
+            if (each.is_ready && each.standby_ms >= delay_ms && !current.is_member(id) &&
                 store_of(each) == store_match::same)
                 return true;
         return false;

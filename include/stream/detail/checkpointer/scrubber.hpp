@@ -45,6 +45,10 @@ public:
             std::erase(pass_, object.name);
         }
     }
+    void verify_now(const object_name& name) {
+        if (objects_.contains(name) && !lost_.contains(name) && io_.has_room())
+            io_.get(name, objects_.at(name));
+    }
     void answered(request done) {
         if (!io_.awaits(done)) return;
         if (const auto object = io_.answered(std::move(done))) on_object(*object);

@@ -74,6 +74,29 @@ inline void assign_owners(head& next, const std::vector<member_record>& former) 
             owner = next.owners[tie->second];
 }
 
+inline group_set groups_of(const head& current, crdt::replica_id worker) {
+    const std::uint32_t index = current.index_of(worker);
+    group_set groups;
+    for (std::uint32_t group = 0; index != nobody && group < current.owners.size(); ++group)
+        if (current.owners[group] == index) groups.insert(group);
+    return groups;
+}
+
+/// The groups that would move to the worker in a generation of these members.
+inline group_set groups_gained(const head& current, const std::vector<crdt::replica_id>& members,
+                               crdt::replica_id worker) {
+    if (std::ranges::count(members, worker) == 0) return {};
+    head next;
+    next.owners = current.owners;
+    next.inputs = current.inputs;
+    next.ties = current.ties;
+    for (const crdt::replica_id id : members) next.members.emplace_back().id = id;
+    assign_owners(next, current.members);
+    group_set groups = groups_of(next, worker);
+    for (const std::uint32_t group : groups_of(current, worker)) groups.erase(group);
+    return groups;
+}
+
 /// The most bytes of journals that one member of `next` has to fetch.
 inline std::uint64_t largest_fetch(const head& former, const head& next) {
     std::map<std::uint32_t, std::uint64_t> bytes; // by member
@@ -102,6 +125,18 @@ inline void begin_generation(head& next, std::vector<member_record> members, std
     next.cause = std::move(cause);
     next.kind = epoch_kind::regular;
     next.waiting_for.clear();
+}
+
+/// The same with the owners that groups_gained predicts, whoever leads: groups are assigned to the
+/// former members in their former order, and then to the others by their ids.
+inline void begin_predicted_generation(head& next, std::vector<member_record> members,
+                                       std::string cause) {
+    std::vector<member_record> ordered = members;
+    std::ranges::sort(ordered, {}, [&](const member_record& each) {
+        return std::pair(next.index_of(each.id), each.id);
+    });
+    begin_generation(next, std::move(ordered), std::move(cause));
+    assign_owners(next, std::exchange(next.members, std::move(members))); // this moves nothing
 }
 
 /// Turns a job's head into the first of a new job. Generations and epochs continue, so that the

@@ -50,10 +50,17 @@ public:
     std::deque<std::pair<id, message>> messages;
 
     std::string name_of(id peer) const {
+        if (peer == self.id) return self.name;
         return live.contains(peer) ? live.at(peer).name : "a worker";
+    }
+    /// False once the worker is known to be of an earlier release.
+    bool may_warm_up(id peer) const {
+        return !capabilities_.contains(peer) || (capabilities_.at(peer) & capability::warm_up) != 0;
     }
 
     void send(id to, call content) {
+        if (to == self.id) return calls.push_back({to, std::move(content)});
+        if (content.what >= call::kind::plan && !may_warm_up(to)) return;
         if (content.what == call::kind::question) content.value = capability::all;
         if (outbox_.size() < max_queued + 2 * live.size()) outbox_.emplace_back(to, content);
     }

@@ -21,13 +21,12 @@ namespace joinery::stream::detail::keyed {
 /// One key group as of its last seal, in bytes: its part of the local store, the layers that await
 /// their commit, and its journal.
 ///
-/// Invariant  only committed layers reach the store, whose content has `stored_version_`. The
-///            journal, played from its beginning, gives the store with all layers on top.
+/// Invariant  only committed bytes reach the store. It holds the journal of `lineage_` up to the
+///            offset `played_`, and has a version unless it is being loaded. The journal, played
+///            from its beginning, gives the store with all layers on top.
 class group_state {
 public:
-    /// A restore sorts `run_bytes` of the journal at a time.
-    group_state(local_store& store, std::uint32_t id, std::size_t run_bytes)
-        : store_(store), id_(id), run_bytes_(run_bytes) {}
+    group_state(local_store& store, std::uint32_t id) : store_(store), id_(id) {}
 
     std::uint32_t id() const { return id_; }
     std::uint64_t live_bytes() const { return live_bytes_; }
@@ -84,9 +83,10 @@ public:
         live_bytes_ -= (std::min)(changes.replaced, live_bytes_);
         if (swept_.empty() && changes.bytes.empty() && trim_ == journal_.begin)
             return journal_.append(epoch, {});
-        const layer& sealed = layers_.emplace_back(checkpoint_version{journal_.token, epoch},
-                                                   live_bytes_, std::move(changes.bytes));
+        layer& sealed = layers_.emplace_back(checkpoint_version{journal_.token, epoch}, live_bytes_,
+                                             std::move(changes.bytes));
         checkpoint_append made = journal_.append(epoch, bytes_to_append(sealed), trim_);
+        sealed.journal_end = journal_.end;
         std::string().swap(swept_);
         return made;
     }
@@ -96,6 +96,7 @@ public:
         for (; !layers_.empty() && layers_.front().version.epoch <= epoch; layers_.pop_front()) {
             store_.apply(id_, layers_.front().records());
             stored_version_ = layers_.front().version;
+            played_ = layers_.front().journal_end;
             stored_live_bytes_ = layers_.front().live_bytes;
             applied += layers_.front().size();
         }
@@ -127,8 +128,11 @@ public:
     }
 
     // Restoring
-    /// Goes to this version of the journal. Unless is_loaded() then, load() needs all its bytes.
-    void restore(const checkpoint_journal& journal) {
+    bool has_lineage(std::uint64_t lineage) const { return lineage != 0 && lineage == lineage_; }
+    std::uint64_t played() const { return played_; }
+    /// Goes to this version of the journal. Unless is_loaded() then, stage() needs its bytes from
+    /// played() on. For the lineage 0 these are all.
+    void restore(const checkpoint_journal& journal, std::uint64_t lineage) {
         // The commit of a layer may have gone unheard.
         if (std::ranges::count(layers_, journal.version, &layer::version) != 0)
             commit(journal.version.epoch);
@@ -137,21 +141,33 @@ public:
         std::string().swap(swept_);
         journal_ = journal;
         trim_ = journal.begin;
-        live_bytes_ = stored_live_bytes_;
-        if (stored_version_ == journal.version) return;
+        if (stored_version_ == journal.version) {
+            played_ = journal.end;
+        } else if (!has_lineage(lineage) || played_ < journal.begin || played_ > journal.end) {
+            store_.clear(id_);
+            played_ = journal.begin;
+            stored_live_bytes_.reset();
+        }
+        lineage_ = lineage;
         stored_version_.reset();
-        store_.clear(id_);
-        staged_bytes_ = 0;
-        play_if_staged();
+        drop_staged();
+        finish_if_played();
     }
-    void load(const checkpoint_part& part) {
-        if (is_loaded() || part.offset < journal_.begin || part.offset > journal_.end ||
+    void stage(const checkpoint_part& part) {
+        if (is_loaded() || part.offset < staged_from_ || part.offset > journal_.end ||
             part.bytes.size() > journal_.end - part.offset)
             throw std::logic_error(
                 "keyed_state: load has got a part that begin_restore did not ask for");
-        store_.stage(id_, part.offset - journal_.begin, text_of(part.bytes));
+        store_.stage(id_, part.offset - staged_from_, text_of(part.bytes));
         staged_bytes_ += part.bytes.size();
-        play_if_staged();
+    }
+    /// Plays the next run, once all parts are staged. Returns whether it did.
+    bool play(std::size_t run_bytes) {
+        if (is_loaded() || staged_from_ + staged_bytes_ != journal_.end) return false;
+        played_ += play_run(store_, id_, played_ - staged_from_, staged_bytes_, run_bytes,
+                            stored_live_bytes_);
+        finish_if_played();
+        return true;
     }
 
 private:
@@ -184,17 +200,24 @@ private:
         add(changes.bytes());
         return bytes;
     }
-    void play_if_staged() {
-        if (staged_bytes_ != journal_.end - journal_.begin) return;
-        live_bytes_ = stored_live_bytes_ = play_journal(store_, id_, staged_bytes_, run_bytes_);
+    void drop_staged() {
+        if (staged_bytes_ != 0) store_.drop_staged(id_);
+        staged_bytes_ = 0;
+        staged_from_ = played_;
+    }
+    void finish_if_played() {
+        if (played_ != journal_.end) return;
+        drop_staged();
+        live_bytes_ = stored_live_bytes_.value_or(0);
         stored_version_ = journal_.version;
     }
 
     local_store& store_;
     std::uint32_t id_;
-    std::size_t run_bytes_;
     std::optional<checkpoint_version> stored_version_;
-    std::uint64_t stored_live_bytes_ = 0, staged_bytes_ = 0;
+    std::optional<std::uint64_t> stored_live_bytes_; ///< each append begins with them
+    std::uint64_t lineage_ = 0, played_ = 0;
+    std::uint64_t staged_from_ = 0, staged_bytes_ = 0;
     std::deque<layer> layers_;
     mutable std::uint64_t passed_tombstones_ = 0;
 

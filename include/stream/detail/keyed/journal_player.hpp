@@ -15,37 +15,35 @@
 
 namespace joinery::stream::detail::keyed {
 
-/// Plays the staged journal of a group into the store, in sorted runs. Returns the live bytes.
-inline std::uint64_t play_journal(local_store& store, std::uint32_t group, std::uint64_t size,
-                                  std::size_t run_bytes) {
-    std::optional<std::uint64_t> live_bytes;
+/// Plays whole records of a group's staged bytes into the store, as one sorted run from `offset` on.
+/// Returns the size of the run, which exceeds `run_bytes` only for a larger record.
+inline std::size_t play_run(local_store& store, std::uint32_t group, std::uint64_t offset,
+                            std::uint64_t staged_bytes, std::size_t run_bytes,
+                            std::optional<std::uint64_t>& live_bytes) {
+    const auto has_record = [](std::string_view bytes) { return take_record(bytes).has_value(); };
     std::string run;
-    std::vector<record> records;
-    for (std::uint64_t offset = 0; offset < size;) {
-        const std::size_t kept = run.size(); // the beginning of a record
-        const auto more =
-            wire::as_size(std::min<std::uint64_t>(size - offset, (std::max)(run_bytes, kept)));
-        run.resize(kept + more);
-        store.read_staged(group, offset, std::span(run).subspan(kept));
-        offset += more;
-
-        std::string_view rest = run;
-        records.clear();
-        while (const auto next = take_record(rest)) {
-            if (next->key.empty())
-                live_bytes = live_bytes_in(*next);
-            else if (live_bytes && next->key < end_of_keys)
-                records.push_back(*next);
-            else
-                refuse_journal("has an unknown format");
-        }
-        keep_latest(records);
-        store.load(group, records);
-        std::string(rest).swap(run);
+    while (!has_record(run)) {
+        const std::size_t size = run.size();
+        const std::uint64_t left = staged_bytes - offset - size;
+        if (left == 0) refuse_journal("ends within a record");
+        run.resize(size +
+                   wire::as_size(std::min<std::uint64_t>(left, (std::max)(run_bytes, size))));
+        store.read_staged(group, offset + size, std::span(run).subspan(size));
     }
-    if (!run.empty()) refuse_journal("ends within a record");
-    store.drop_staged(group);
-    return live_bytes.value_or(0);
+
+    std::string_view rest = run;
+    std::vector<record> records;
+    while (const auto next = take_record(rest)) {
+        if (next->key.empty())
+            live_bytes = live_bytes_in(*next);
+        else if (live_bytes && next->key < end_of_keys)
+            records.push_back(*next);
+        else
+            refuse_journal("has an unknown format");
+    }
+    keep_latest(records);
+    store.load(group, records);
+    return run.size() - rest.size();
 }
 
 } // namespace joinery::stream::detail::keyed

@@ -43,6 +43,7 @@ public:
 
     const checkpoint_version version; ///< of the journal with this layer
     const std::uint64_t live_bytes;
+    std::uint64_t journal_end = 0;
 
     std::size_t size() const { return bytes_.size(); }
     std::size_t memory() const { return bytes_.size() + records_.size() * sizeof(record); }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "group_copies.hpp"
 #include "group_state.hpp"
 #include "sweeper.hpp"
 #include "table_dropper.hpp"
@@ -14,6 +15,7 @@
 #include <stdexcept>
 #include <string>
 #include <utility>
+#include <variant>
 #include <vector>
 
 namespace joinery::stream::detail::keyed {
@@ -34,7 +36,8 @@ public:
 
 /// All of a keyed_state that does not depend on the types of its tables.
 ///
-/// Invariant  after an exception from the store, no group counts as restored or is kept.
+/// Invariant  after an exception from the store, no group counts as restored, and none is kept,
+///            not even a copy.
 class state_core {
 public:
     state_core(std::unique_ptr<local_store> store, std::size_t max_pending_bytes)
@@ -49,6 +52,7 @@ public:
 
     bool is_restored() const { return phase_ == phase::running; }
     bool is_full() const { return open_memory + layer_memory_ > max_pending_bytes_; }
+    std::uint64_t generation() const { return generation_; }
     std::uint64_t open_epoch() const { return sealed_ + 1; }
     std::uint64_t committed_epoch() const { return committed_; }
     bool has(std::uint32_t id) const { return id < by_id_.size() && by_id_[id] != nullptr; }
@@ -102,32 +106,24 @@ public:
         return guarded([&] { return std::ranges::none_of(groups_, has_table); });
     }
 
-    /// Returns the groups whose journals it needs.
-    std::vector<std::uint32_t>
+    /// Returns the groups whose journals it needs, and from where on.
+    checkpointing::journal_offsets
     begin_restore(const std::map<std::uint32_t, checkpoint_journal>& journals,
-                  std::uint64_t epoch) {
-        const bool keeps_groups = std::exchange(phase_, phase::loading) != phase::failed;
-        for (const auto& each : tables_) each.second->forget();
-        dropper_.forget();
-        open_memory = layer_memory_ = 0;
-        sealed_ = committed_ = epoch;
-        groups_.clear();
-        std::vector<std::uint32_t> missing;
+                  std::uint64_t generation, std::uint64_t epoch, std::uint64_t lineage) {
+        generation_ = generation;
+        sealed_ = epoch;
+        checkpointing::journal_offsets missing;
         guarded([&] {
-            for (std::uint32_t id = 0; id < by_id_.size(); ++id) {
-                if (!has(id) || (keeps_groups && journals.contains(id))) continue;
-                store_->clear(id);
-                by_id_[id].reset();
-            }
+            release_groups();
+            phase_ = phase::loading;
             for (const auto& [id, journal] : journals) {
                 if (id >= by_id_.size()) by_id_.resize(std::size_t{id} + 1);
-                if (!has(id))
-                    by_id_[id] =
-                        std::make_unique<group_state>(*store_, id, max_pending_bytes_ / 2 + 1);
+                by_id_[id] = copies_.take(id);
                 groups_.push_back(by_id_[id].get());
-                by_id_[id]->restore(journal);
-                if (!by_id_[id]->is_loaded()) missing.push_back(id);
+                by_id_[id]->restore(journal, lineage);
+                if (!by_id_[id]->is_loaded()) missing[id] = by_id_[id]->played();
             }
+            copies_.retain(is_following_ ? lineage : 0);
         });
         unloaded_ = missing.size();
         finish_restore_if_loaded();
@@ -136,9 +132,25 @@ public:
     void load(const checkpoint_part& part) {
         if (phase_ != phase::loading) refuse_call("load comes without begin_restore");
         group_state& loading = group(part.group);
-        guarded([&] { loading.load(part); });
+        guarded([&] {
+            loading.stage(part);
+            while (loading.play(run_bytes())) {}
+        });
         if (loading.is_loaded()) --unloaded_;
         finish_restore_if_loaded();
+    }
+    /// Does one piece of work on the copies. Returns false if there is none.
+    bool follow(checkpointing::copy_source& source) {
+        is_following_ = true;
+        if (phase_ == phase::failed) copies_.cancel_catch_up();
+        if (guarded([&] { return copies_.work(run_bytes()); })) return true;
+        const auto event = source.poll_copy();
+        if (!event) return false;
+        if (const auto* part = std::get_if<checkpoint_part>(&*event))
+            guarded([&] { copies_.stage(*part); });
+        else
+            begin_catch_up(std::get<checkpointing::catch_up>(*event), source);
+        return true;
     }
 
     std::map<std::uint32_t, checkpoint_append> seal(std::uint64_t epoch) {
@@ -191,7 +203,35 @@ public:
 private:
     enum class phase : std::uint8_t { empty, loading, running, failed };
     static constexpr std::uint64_t max_uncommitted = 100;
+    static constexpr std::size_t max_member_run = std::size_t{4} << 20U;
 
+    /// How much of a journal is sorted at a time. A member's records wait meanwhile.
+    std::size_t run_bytes() const {
+        const std::size_t most = max_pending_bytes_ / 2 + 1;
+        return is_restored() ? (std::min)(most, max_member_run) : most;
+    }
+    /// Turns all groups into copies.
+    void release_groups() {
+        for (const auto& each : tables_) each.second->forget();
+        dropper_.forget();
+        open_memory = layer_memory_ = 0;
+        committed_ = sealed_;
+        groups_.clear();
+        copies_.cancel_catch_up();
+        for (auto& each : by_id_)
+            if (each) copies_.add(std::move(each));
+        if (phase_ == phase::failed) copies_.retain(0);
+        phase_ = phase::empty;
+    }
+    void begin_catch_up(const checkpointing::catch_up& target, checkpointing::copy_source& source) {
+        const auto is_owned = [&](const auto& each) { return has(each.first); };
+        const bool stands_by =
+            target.generation != generation_ || std::ranges::any_of(target.journals, is_owned);
+        if (stands_by) guarded([&] { release_groups(); });
+        if (phase_ == phase::failed) return;
+        source.fetch_copies(target.generation,
+                            guarded([&] { return copies_.begin_catch_up(target); }));
+    }
     void finish_restore_if_loaded() {
         if (unloaded_ != 0) return;
         phase_ = phase::running;
@@ -223,10 +263,13 @@ private:
     std::size_t max_pending_bytes_, layer_memory_ = 0;
     std::vector<std::unique_ptr<group_state>> by_id_;
     std::vector<group_state*> groups_;
+    group_copies copies_{*store_};
+    bool is_following_ = false; ///< otherwise nothing would drop the copies
     std::map<std::uint8_t, std::unique_ptr<open_layer>> tables_;
     sweeper sweeper_;
     table_dropper dropper_;
     phase phase_ = phase::empty;
+    std::uint64_t generation_ = 0;             ///< of the last restore
     std::size_t unloaded_ = 0;                 ///< groups
     std::uint64_t sealed_ = 0, committed_ = 0; ///< epochs
 };

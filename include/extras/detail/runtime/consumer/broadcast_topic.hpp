@@ -67,11 +67,13 @@ public:
         for (partition& each : partitions_) begin_catch_up(each);
     }
     bool is_caught_up() const { return std::ranges::none_of(partitions_, &partition::is_behind); }
+    /// Whether the last advance() has run out of time.
+    bool has_backlog() const { return has_backlog_; }
 
     /// Reads the partitions in turns, until they are dry or the time has come. Returns whether
     /// there was a message.
     bool advance(time_point until) {
-        is_running_ = true;
+        is_running_ = has_backlog_ = true;
         bool has_read = false;
         for (std::size_t dry = 0; dry < partitions_.size();) {
             next_ = (next_ + 1) % partitions_.size();
@@ -83,6 +85,7 @@ public:
             dry = count == 0 ? dry + 1 : 0;
             has_read = has_read || count != 0;
         }
+        has_backlog_ = false;
         return has_read;
     }
 
@@ -286,6 +289,7 @@ private:
     std::deque<partition> partitions_;
     std::size_t next_ = 0;
     bool is_running_ = false; ///< a partition that is added from now on holds up nothing
+    bool has_backlog_ = false;
     std::uint64_t skipped_ = 0;
     time_point next_skip_log_;
 };

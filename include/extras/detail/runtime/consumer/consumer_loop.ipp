@@ -123,10 +123,11 @@ public:
         const bool has_read = read_broadcasts();
         if (restoring_ && load()) return true;
         deliver();
-        if (!is_reading_ || !output_.is_restored()) return has_read;
+        const bool has_worked = follow() || has_read;
+        if (!is_reading_ || !output_.is_restored()) return has_worked;
 
         if (std::exchange(needs_epoch_, false)) checkpoints_->request_epoch();
-        return (are_broadcasts_read() && run_handlers()) || has_read;
+        return (are_broadcasts_read() && run_handlers()) || has_worked;
     }
     void await_event(seconds timeout) override { handle(checkpoints_->poll(timeout)); }
     void fail(std::string reason) override {
@@ -140,7 +141,9 @@ public:
 
     bool may_join() const override { return are_broadcasts_read(); }
     bool has_exited() const override { return has_exited_; }
-    bool is_idle() const override { return !restoring_ && (!inputs_ || inputs_->is_drained()); }
+    bool is_idle() const override {
+        return !restoring_ && context_.now >= next_follow_ && (!inputs_ || inputs_->is_drained());
+    }
     bool is_congested() const override {
         return std::ranges::any_of(topics_,
                                    [](const auto& each) { return each.source->is_congested(); });
@@ -230,6 +233,23 @@ private:
         for (broadcast_topic& topic : broadcasts_)
             has_read = topic.advance(context_.now + assignment::max_turn / 2) || has_read;
         return has_read;
+    }
+    /// Works on the copies, for which a member has half of its time. A worker must not count as
+    /// warm while it lags behind a topic that every worker reads.
+    bool follow() {
+        const bool stands_by = owners_.empty();
+        if (checkpoints_->source_of_copies() == nullptr || context_.now < next_follow_)
+            return false;
+        if (stands_by ? std::ranges::any_of(broadcasts_, &broadcast_topic::has_backlog)
+                      : !is_reading_)
+            return false;
+        const auto began = context_.read_clock();
+        if (!state_.follow(*checkpoints_)) return false;
+        while (context_.read_clock() < began + assignment::max_turn &&
+               state_.follow(*checkpoints_)) {}
+        context_.now = context_.read_clock();
+        if (!stands_by) next_follow_ = context_.now + (context_.now - began);
+        return true;
     }
     void allow_handlers(bool are_allowed) {
         are_handlers_running_ = are_allowed;
@@ -327,7 +347,7 @@ private:
         owners_ = event.owners;
         self_ = event.self;
         for (broadcast_topic& topic : broadcasts_) topic.catch_up();
-        checkpoints_->fetch(generation_, state_.begin_restore(event));
+        state_.begin_warm_restore(*checkpoints_, event);
         restoring_ = std::move(event);
     }
     void on(const stream::checkpoint_begin& event) {
@@ -385,7 +405,7 @@ private:
     std::deque<broadcast_topic> broadcasts_;
     std::optional<aggregates_runner> aggregates_;
     std::uint32_t key_groups_ = 0;
-    consumer_context::clock::time_point next_refresh_;
+    consumer_context::clock::time_point next_refresh_, next_follow_;
     bool has_exited_ = false;
     bool are_handlers_running_ = false;
 

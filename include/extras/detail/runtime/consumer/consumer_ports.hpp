@@ -6,6 +6,7 @@
 
 #include "../../../../stream/checkpointer_events.hpp"
 #include "../../../../stream/dead_letter.hpp"
+#include "../../../../stream/keyed_state.hpp"
 
 #include <any>
 #include <chrono>
@@ -41,6 +42,7 @@ public:
     virtual void fail(std::uint64_t generation, std::string reason) = 0;
     virtual void request_epoch() = 0;
     virtual void add_tied_input(std::string name, std::uint32_t group) = 0;
+    virtual stream::detail::checkpointing::copy_source* source_of_copies() = 0;
 };
 
 template <class Checkpointer>
@@ -91,6 +93,9 @@ public:
     void request_epoch() override { checkpoints_.request_epoch(); }
     void add_tied_input(std::string name, std::uint32_t group) override {
         checkpoints_.add_tied_input(std::move(name), group);
+    }
+    stream::detail::checkpointing::copy_source* source_of_copies() override {
+        return stream::detail::checkpointing::find_copy_source(checkpoints_);
     }
 
 private:

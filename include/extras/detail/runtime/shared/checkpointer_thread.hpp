@@ -2,6 +2,7 @@
 #pragma once
 
 #include "../../../../stream/checkpoint_request.hpp"
+#include "../../../../stream/checkpointer.hpp"
 #include "../../../../stream/checkpointer_options.hpp"
 #include "../../../../stream/checkpointer_status.hpp"
 #include "../../../host.hpp"
@@ -17,6 +18,8 @@
 
 namespace joinery::extras::detail {
 
+using stream::detail::checkpointing::copy_source;
+
 /// What the loop calls of a stream::checkpointer, whatever its summary.
 class checkpointer_port {
 public:
@@ -28,6 +31,7 @@ public:
     virtual stream::checkpointer_status status() = 0;
     virtual bool can_poll() = 0;
     virtual void stop() = 0;
+    virtual copy_source* source_of_copies() = 0;
 };
 
 /// A checkpointer as /status and /metrics see it. /readyz does not see these further problems.
@@ -61,6 +65,9 @@ public:
     stream::checkpointer_status status() override { return its_.status(); }
     bool can_poll() override { return its_.can_poll(); }
     void stop() override { its_.stop(); }
+    copy_source* source_of_copies() override {
+        return stream::detail::checkpointing::copy_access::of(its_);
+    }
 
 private:
     Checkpointer& its_;
@@ -76,7 +83,7 @@ public:
                                                                   opener open);
     virtual ~checkpointer_thread() = default;
 
-    /// The options within the limits of the store.
+    /// The options within the limits of the store, and with the environment's warm-up timeout.
     virtual stream::checkpointer_options fitted(stream::checkpointer_options options) const = 0;
     /// Starts the loop, which uses the port until close(). While it is suspended, the host serves
     /// its pages, but the worker uses neither the network nor the store. A signal resumes it.
@@ -93,9 +100,11 @@ public:
     virtual void call_until(std::chrono::duration<double> timeout,
                             containers::function_ref<bool()> f) = 0;
     virtual void on_ready(std::function<void()> f) = 0;
-    /// It is notified after each turn of the loop in which poll has something.
+    /// It is notified after each turn of the loop in which poll or poll_copy has something.
     virtual void set_wakeup(std::shared_ptr<wakeup> processor) = 0;
     virtual stream::checkpointer_status job_status() = 0;
+    /// The checkpointer's, with each call under that lock.
+    virtual copy_source* source_of_copies() = 0;
 };
 
 } // namespace joinery::extras::detail

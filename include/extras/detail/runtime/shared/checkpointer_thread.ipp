@@ -6,15 +6,18 @@
 #include "checkpointer_thread.hpp"
 #include "deadline.hpp"
 #include "host_thread.hpp"
+#include "locked_copy_source.hpp"
 #include "loop_mutex.hpp"
 #include "store_threads.hpp"
 
 #include <algorithm>
 #include <atomic>
+#include <charconv>
 #include <chrono>
 #include <condition_variable>
 #include <cstddef>
 #include <cstdint>
+#include <cstdlib>
 #include <exception>
 #include <functional>
 #include <memory>
@@ -23,6 +26,7 @@
 #include <span>
 #include <stdexcept>
 #include <string>
+#include <string_view>
 #include <thread>
 #include <utility>
 #include <vector>
@@ -51,10 +55,13 @@ public:
 
     stream::checkpointer_options fitted(stream::checkpointer_options options) const override {
         options.object_bytes = (std::min)(options.object_bytes, max_value_);
+        if (options.has_journals && !options.warm_up_timeout)
+            options.warm_up_timeout = warm_up_from_environment();
         return options;
     }
     void run(checkpointer_port& port, bool is_suspended) override {
         port_ = &port;
+        if (copy_source* source = port.source_of_copies()) copies_.emplace(*this, *source);
         is_suspended_ = is_suspended;
         start(*this, "checkpointer_failed", [this](const std::exception_ptr& failure) {
             {
@@ -121,10 +128,22 @@ public:
         const std::lock_guard held(core_guard_);
         return port_->status();
     }
+    copy_source* source_of_copies() override { return copies_ ? &*copies_ : nullptr; }
 
 private:
     using clock = std::chrono::steady_clock;
 
+    static std::optional<gossip::duration> warm_up_from_environment() {
+        const std::string name = "JOINERY_CHECKPOINTER_WARM_UP_SECONDS";
+        const char* const found = std::getenv(name.c_str());
+        const std::string_view text = found != nullptr && *found != '\0' ? found : "0";
+        std::uint32_t count = 0;
+        const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), count);
+        if (error != std::errc() || end != text.data() + text.size() || count > 86'400)
+            throw std::invalid_argument("checkpointer: " + name + " is a number from 0 to 86400");
+        if (count == 0) return std::nullopt;
+        return std::chrono::seconds(count);
+    }
     std::shared_ptr<storage::key_value> connect(opener open, clock::time_point deadline) const {
         for (;; std::this_thread::sleep_for(std::chrono::seconds(1))) {
             try {
@@ -202,7 +221,8 @@ private:
         held.unlock();
         turned_.notify_all();
         if (is_ready) became_ready_.notify_all();
-        if (is_ready && processor_) processor_->notify();
+        const bool has_copy_work = copies_ && copies_->publish();
+        if ((is_ready || has_copy_work) && processor_) processor_->notify();
     }
 
     bool wait_until_ready(clock::time_point deadline) {
@@ -224,6 +244,7 @@ private:
 
     loop_mutex core_guard_;
     checkpointer_port* port_ = nullptr;
+    std::optional<locked_copy_source> copies_;
     std::shared_ptr<wakeup> processor_;
     std::exception_ptr refusal_, failure_; ///< of a queued call; of the loop
 

@@ -26,8 +26,9 @@ std::string checkpointer_json(const Status& of) {
         out.number("duration_ms", each.duration_ms).number("committed_ms", each.committed_ms);
         return out.text();
     };
-    json_object out, savepoints;
+    json_object out, savepoints, warming_up;
     for (const auto& [name, epoch] : of.savepoints) savepoints.number(name, epoch);
+    for (const auto& [name, percent] : of.warming_up) warming_up.number(name, percent);
     out.string("job", of.job).string("phase", name_of(of.phase));
     out.number("generation", of.generation).string("cause", of.cause);
     out.raw("members", json_array(of.members, json_string));
@@ -42,6 +43,9 @@ std::string checkpointer_json(const Status& of) {
     out.raw("problem_events", json_array(of.problem_events, json_string));
     out.string("stall_cause", of.stall_cause).string("unready_cause", of.unready_cause);
     out.number("restore_bytes", of.restore_bytes).number("restored_bytes", of.restored_bytes);
+    out.raw("planned_members", json_array(of.planned_members, json_string));
+    out.raw("warming_up", warming_up.text()).number("copied_groups", of.copied_groups);
+    out.number("copy_lag_bytes", of.copy_lag_bytes);
     return json_object().raw("checkpointer", out.text()).members();
 }
 
@@ -84,6 +88,8 @@ std::string checkpointer_metrics(std::string_view node, const Status& of) {
 
     add("restore_remaining_bytes", of.restore_bytes - of.restored_bytes,
         "Of the journals that this worker has yet to load.");
+    add("copied_groups", of.copied_groups, "Key groups that it follows without owning them.");
+    add("copy_lag_bytes", of.copy_lag_bytes, "Of their journals, which it has yet to load.");
 
     add("requests_total", of.requests, "Requests of this worker to the store.");
     add("failed_requests_total", of.failed_requests, "Those that failed; conflicts do not count.");

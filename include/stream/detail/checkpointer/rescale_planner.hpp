@@ -1,0 +1,121 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "announced_plan.hpp"
+#include "roll_call.hpp"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+
+namespace joinery::stream::detail::checkpointing {
+
+/// The leader's part of a warm-up. It plans the next members, repeats the plan to all workers, and
+/// holds the rescale back until the planned ones are warm.
+///
+/// Invariant  a plan changes only when it loses a worker, since each change wastes loaded copies.
+///            No change moves the deadline.
+class rescale_planner {
+public:
+    rescale_planner(context& shared, transport& peers, const head& current, duration timeout)
+        : context_(shared), transport_(peers), head_(current), timeout_(timeout) {}
+
+    bool is_due() const { return plan_ && is_due_; }
+
+    void on_leaver(std::uint32_t index) { leavers_.insert(index); }
+    void on_progress(crdt::replica_id from, const call& reply) {
+        const auto found = cold_.find(from);
+        if (!plan_ || reply.number != plan_->name_in(head_) || found == cold_.end()) return;
+        if (reply.value >= rescale_plan::warm)
+            cold_.erase(found);
+        else
+            found->second = static_cast<std::uint32_t>(reply.value);
+    }
+    /// Until the last epoch begins.
+    void update(const std::optional<roll_call>& standbys, bool wants_rescale) {
+        review(standbys);
+        const auto is_gone = [&](crdt::replica_id id) { return !eligible_.contains(id); };
+        if (plan_ && (plan_->leavers != leavers_ || std::ranges::any_of(plan_->joiners, is_gone)))
+            plan_.reset();
+        if (!plan_ && (!standbys || standbys->is_over())) {
+            if (wants_rescale)
+                make_plan();
+            else
+                deadline_ = never;
+        }
+        std::erase_if(cold_, [&](const auto& each) { return !transport_.may_warm_up(each.first); });
+        if (plan_ && !is_due_) is_due_ = ends_wait(*plan_);
+    }
+    void announce() {
+        if (!plan_ || context_.now < next_call_) return;
+        next_call_ = context_.now + context_.options.roll_call / 2;
+        call content{.what = call::kind::plan, .number = head_.token(), .plan = *plan_};
+        for (const auto& each : cold_)
+            if (content.plan.cold.size() < max_listed) content.plan.cold.insert(each);
+        transport_.send(transport_.self.id, content);
+        for (const auto& each : transport_.live) transport_.send(each.first, content);
+    }
+
+private:
+    /// So that a plan fits a datagram.
+    static constexpr std::size_t max_joiners = 32, max_listed = 8;
+
+    /// A standby may miss a roll call or two without losing its place in the plan.
+    void review(const std::optional<roll_call>& standbys) {
+        if (standbys)
+            for (const auto& [id, reply] : standbys->replies())
+                if (standbys->is_eligible(reply)) eligible_[id] = context_.now;
+        std::erase_if(eligible_, [&](const auto& each) {
+            return !transport_.live.contains(each.first) ||
+                   context_.now - each.second > 6 * context_.options.roll_call;
+        });
+    }
+    void make_plan() {
+        rescale_plan next{.number = ++plans_, .leavers = leavers_};
+        for (const auto& each : eligible_)
+            if (next.joiners.size() < max_joiners) next.joiners.insert(each.first);
+        if (next.leavers.empty() && next.joiners.empty() && !head_.has_new_input()) return;
+        cold_.clear();
+        for (const crdt::replica_id id : next.members_after(head_)) cold_[id] = 0;
+        plan_ = std::move(next);
+        deadline_ = (std::min)(deadline_, context_.now + timeout_);
+        next_call_ = at_once;
+        is_due_ = false;
+    }
+    bool ends_wait(const rescale_plan& next) {
+        if (next.members_after(head_).size() < context_.options.min_members) return true;
+        if (cold_.empty()) {
+            const duration time = context_.now - (deadline_ - timeout_);
+            context_.log(false, "warm_up",
+                         "all planned members are warm after " + std::to_string(ms_of(time)) +
+                             " ms");
+            return true;
+        }
+        if (context_.now < deadline_) return false;
+        context_.log(true, "warm_up_timeout",
+                     "the rescale begins before the warm-up of " +
+                         progress_text(transport_, cold_) +
+                         " is complete, so output pauses while the rest is loaded");
+        return true;
+    }
+
+    context& context_;
+    transport& transport_;
+    const head& head_;
+    duration timeout_;
+    std::set<std::uint32_t> leavers_;
+    std::map<crdt::replica_id, time_point> eligible_; ///< standbys, and when they last were
+
+    std::uint64_t plans_ = 0;
+    std::optional<rescale_plan> plan_;
+    warm_up_progress cold_;
+    time_point deadline_ = never, next_call_ = at_once;
+    bool is_due_ = false;
+};
+
+} // namespace joinery::stream::detail::checkpointing

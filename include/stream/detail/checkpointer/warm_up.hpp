@@ -1,0 +1,176 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "announced_plan.hpp"
+#include "follower.hpp"
+#include "head_link.hpp"
+#include "lineage.hpp"
+#include "transitions.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <utility>
+#include <vector>
+
+namespace joinery::stream::detail::checkpointing {
+
+/// Chooses the groups that this worker follows, and tells when it is warm. These are the groups
+/// that the leader's plan would give it, and with has_failover_copies those that it would get if
+/// any one member were lost.
+///
+/// Invariant  a wrong choice costs a longer restore, and nothing else.
+class warm_up {
+public:
+    warm_up(context& shared, transport& peers, const head_link& link)
+        : context_(shared), transport_(peers), link_(link), lineage_(peers.self.id) {}
+
+    std::optional<follower> reader; ///< with the option, once the head has journals
+
+    std::uint64_t lineage_of(std::uint64_t generation) const { return lineage_.of(generation); }
+    /// A program that has never polled would never get warm, so nobody waits for it.
+    bool has_polled() const { return has_polled_; }
+    const rescale_plan* next_plan() const { return plan_.get(); }
+    /// While this holds, a rollout must not stop an old worker for this one.
+    bool awaits_admission() const { return context_.now < admission_deadline_; }
+    /// Whether the head must be read at the usual rate.
+    bool needs_heads() const { return !planned_.empty() || (reader && reader->awaits_head()); }
+    /// Whether the leader must tell all workers of the head that it has written.
+    bool should_announce(const head& former) const {
+        return reader && head_.epoch != former.epoch &&
+               head_.epoch % lineage::announced_epochs == 0;
+    }
+    void describe(checkpointer_status& into) const {
+        plan_.describe(into);
+        if (!reader) return;
+        into.copied_groups = static_cast<std::uint32_t>(followed_.size());
+        for (const std::uint32_t group : followed_) into.copy_lag_bytes += reader->lag_of(group);
+    }
+
+    void on_head(const head& former, std::uint64_t known_epoch) {
+        if (!context_.options.warm_up_timeout || !head_.has_journals()) return;
+        const bool is_new = head_.generation != former.generation;
+        if (!reader) admission_deadline_ = context_.now + *context_.options.warm_up_timeout;
+        if (head_.is_member(transport_.self.id)) admission_deadline_ = at_once;
+        if (is_new) enter_generation(former, known_epoch);
+        if (is_new || (head_.has_ties() && head_.inputs != former.inputs)) predict();
+        if (reader) reader->on_head();
+        is_due_ = true;
+    }
+    void on_plan(crdt::replica_id from, const call& received) {
+        if (!plan_.on_call(from, received)) return;
+        adopt_plan();
+        transport_.send(from, {call::kind::progress, received.plan.name_in(head_), percent()});
+    }
+    void advance(std::size_t reserved_connections) {
+        if (!reader) return;
+        if (plan_.get() == nullptr) adopt_plan();
+        if (!head_.is_member(transport_.self.id)) context_.resolve("store_slow");
+        reader->advance(reserved_connections);
+    }
+
+    // The processor. It follows only outside of restores.
+    bool can_poll() const {
+        if (!reader) return false;
+        if (reader->is_fetching()) return reader->has_part();
+        return began_ || needs_catch_up();
+    }
+    std::optional<copy_event> poll(bool may_follow) {
+        has_polled_ = true;
+        if (!may_follow || !reader) return std::nullopt;
+        if (reader->is_fetching()) return reader->poll();
+        if (const auto began = std::exchange(began_, std::nullopt))
+            finish_catch_up(*reader, context_.now - *began);
+        if (!needs_catch_up()) return std::nullopt;
+        is_due_ = false;
+        began_ = context_.now;
+        followed_ = wanted_groups();
+        return reader->begin(followed_, lineage_.of(head_.generation));
+    }
+
+private:
+    /// During a rollout, each generation would load other failover copies.
+    static constexpr std::chrono::seconds settling_time{30};
+    /// A restore that follows a catch-up takes about as long as that did.
+    static constexpr std::chrono::seconds quick_catch_up{1};
+
+    void enter_generation(const head& former, std::uint64_t known_epoch) {
+        held_.merge(groups_of(former, transport_.self.id));
+        if (!lineage_.on_generation(former, known_epoch, head_)) held_.clear();
+        reader.emplace(context_, transport_, head_);
+        settled_ = context_.now + settling_time;
+        planned_members_.clear();
+        followed_.clear();
+        began_.reset();
+    }
+    void adopt_plan() {
+        const std::vector<crdt::replica_id> members = plan_.members();
+        if (std::exchange(planned_members_, members) != members && reader) predict();
+    }
+    void predict() {
+        const crdt::replica_id self = transport_.self.id;
+        planned_ = groups_gained(head_, planned_members_, self);
+        is_warm_ = planned_.empty();
+        is_due_ = true;
+        failover_.clear();
+        if (!context_.options.has_failover_copies) return;
+        for (std::uint32_t lost = 0; lost < head_.members.size(); ++lost) {
+            const rescale_plan loss{.leavers = {lost}};
+            failover_.merge(groups_gained(head_, loss.members_after(head_), self));
+        }
+    }
+
+    /// A worker on standby keeps what it has until a plan says what it needs.
+    bool needs_catch_up() const {
+        return is_due_ && (head_.is_member(transport_.self.id) || !planned_.empty());
+    }
+    group_set wanted_groups() const {
+        const bool is_settled = planned_members_.empty() && context_.now >= settled_;
+        group_set groups = planned_;
+        for (const std::uint32_t group : failover_)
+            if (is_settled || held_.contains(group)) groups.insert(group);
+        return groups;
+    }
+    void finish_catch_up(const follower& done, duration time) {
+        held_ = followed_;
+        const auto is_current = [&](std::uint32_t group) {
+            return done.has_caught_up(group) || done.lag_of(group) == 0;
+        };
+        if (is_warm_ || !std::ranges::all_of(planned_, is_current)) return;
+        is_warm_ = time < quick_catch_up + 2 * link_.latency();
+        if (!is_warm_) is_due_ = true;
+    }
+    /// Reading a byte and playing it count alike. Only a warm worker has 100.
+    std::uint32_t percent() const {
+        if (is_warm_ || !has_polled_ || !reader) return rescale_plan::warm;
+        double total = 1, lag = 0;
+        for (const auto& [group, journal] : head_.latest().journals) {
+            if (!planned_.contains(group)) continue;
+            total += static_cast<double>(journal.size());
+            lag += static_cast<double>(reader->lag_of(group)) -
+                   static_cast<double>(reader->staged_bytes_of(group)) / 2;
+        }
+        return static_cast<std::uint32_t>((rescale_plan::warm - 1) * (1 - lag / total));
+    }
+
+    context& context_;
+    transport& transport_;
+    const head_link& link_;
+    const head& head_ = link_.current();
+    lineage lineage_;
+    announced_plan plan_{context_, transport_, head_};
+    time_point admission_deadline_ = at_once;
+    bool has_polled_ = false;
+    group_set held_; ///< the state has loaded these
+
+    // The present generation
+    time_point settled_ = never;
+    std::vector<crdt::replica_id> planned_members_;
+    group_set planned_, failover_, followed_;
+    std::optional<time_point> began_; ///< of the open catch-up
+    bool is_due_ = false, is_warm_ = true;
+};
+
+} // namespace joinery::stream::detail::checkpointing
