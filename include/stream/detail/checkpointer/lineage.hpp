@@ -32,10 +32,16 @@ public:
     }
 
 private:
+    static bool has_append_of(std::uint64_t token, const head& next) {
+        return std::ranges::any_of(next.latest().journals, [&](const auto& each) {
+            return each.second.version.token == token;
+        });
+    }
     static bool descends_from(const head& former, std::uint64_t known_epoch, const head& next) {
         if (former.history.empty() || next.last_rollback != former.last_rollback) return false;
         // A notice has only the numbers of a commit, which a store that has gone back uses again.
-        if (known_epoch > former.epoch && !former.has_committed()) return false;
+        const bool has_only_notices = known_epoch > former.epoch && !former.has_committed();
+        if (has_only_notices && !has_append_of(former.token(), next)) return false;
         const byte_string last_commit = wire::encode_nested(former.history.front());
         return std::ranges::any_of(next.history, [&](const epoch_record& each) {
             return wire::encode_nested(each) == last_commit;

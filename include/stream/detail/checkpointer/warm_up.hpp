@@ -39,8 +39,8 @@ public:
     bool needs_heads() const { return !planned_.empty() || (reader && reader->awaits_head()); }
     /// Whether the leader must tell all workers of the head that it has written.
     bool should_announce(const head& former) const {
-        return reader && head_.epoch != former.epoch &&
-               head_.epoch % lineage::announced_epochs == 0;
+        if (!reader || head_.epoch == former.epoch) return false;
+        return !former.has_committed() || head_.epoch % lineage::announced_epochs == 0;
     }
     void describe(checkpointer_status& into) const {
         plan_.describe(into);

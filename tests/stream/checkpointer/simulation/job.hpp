@@ -71,6 +71,9 @@ struct job {
     bool has_lost_objects = false;
     bool has_input = true, has_sink = true;
     millis restore_time = 500ms, snapshot_time = 200ms, commit_time = 500ms;
+    millis disk_errors_until = 40s;
+    bool keeps_states = false;      ///< no run replaces its keyed state to close a table
+    bool has_failing_loads = false; ///< otherwise only commits meet disk errors
 
     /// By generation, sender and receiver.
     std::map<std::tuple<std::uint64_t, std::size_t, std::size_t>, connection> shuffle;

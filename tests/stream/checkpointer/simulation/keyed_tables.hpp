@@ -27,13 +27,14 @@ public:
         inner_->scan(group, from, to, visit);
     }
     void apply(std::uint32_t group, std::span<const entry> records) override {
-        if (on_.now() > 40s || !job_.has_input || !on_.one_in(500))
+        if (on_.now() > job_.disk_errors_until || !job_.has_input || !on_.one_in(500))
             return inner_->apply(group, records);
         inner_->clear(group);
         ++on_.seen["disk error"];
         throw attachment::failure("the disk has failed");
     }
     void load(std::uint32_t group, std::span<const entry> records) override {
+        if (job_.has_failing_loads) return apply(group, records);
         inner_->load(group, records);
     }
     void clear(std::uint32_t group) override { inner_->clear(group); }
@@ -56,13 +57,12 @@ class paced_restore {
 public:
     /// The groups that the present restore has fetched.
     std::vector<std::uint32_t> fetched;
+    bool uses_copies = false;
 
     bool advance(stage& on, stream::keyed_state& state, checkpointer& with,
                  const checkpointer::restore& from) {
-        if (std::exchange(generation_, from.generation) != from.generation) {
-            fetched = state.begin_restore(from);
-            with.fetch(from.generation, fetched);
-        }
+        if (std::exchange(generation_, from.generation) != from.generation)
+            begin(state, with, from);
         for (auto left = on.below(200); left > 0 && !state.is_restored(); --left) {
             const auto part = with.poll_part(from.generation);
             if (!part) break;
@@ -72,6 +72,14 @@ public:
     }
 
 private:
+    void begin(stream::keyed_state& state, checkpointer& with, const checkpointer::restore& from) {
+        if (!uses_copies) return with.fetch(from.generation, fetched = state.begin_restore(from));
+        state.begin_warm_restore(with, from);
+        fetched.clear();
+        for (const auto* each : stream::detail::keyed::access::core_of(state).groups())
+            if (!each->is_loaded()) fetched.push_back(each->id());
+    }
+
     std::uint64_t generation_ = 0;
 };
 
@@ -79,12 +87,13 @@ private:
 /// hold. A steady job instead has large groups with one small change an epoch, so its journals are
 /// folded.
 /// A third table comes and goes: a worker's program either uses it, or may drop it.
-class keyed_tables final : public attachment {
+class keyed_tables : public attachment {
 public:
     struct contents {
         std::array<std::map<int, std::string>, 3> tables;
         std::uint32_t last_drop = 0;  ///< its number
         bool may_be_dropping = false; ///< the third table is not known to be gone
+        std::uint64_t live_bytes = 0, journal_end = 0;
     };
     using history = std::map<std::pair<epoch_name, std::uint32_t>, contents>;
 
@@ -95,7 +104,8 @@ public:
     }
 
     bool restore(checkpointer& with, const checkpointer::restore& from) override {
-        const epoch_name name = w_.around.judge.commit_of(from.epoch);
+        const epoch_name name = w_.around.judge.restored_by(from.generation);
+        if (w_.stored().last_rollback.first > generation_) has_.clear();
         if (std::exchange(generation_, from.generation) != from.generation) {
             had_ = std::exchange(has_, {});
             if (program_->temporary && w_.one_in(4)) start_program();
@@ -108,10 +118,12 @@ public:
         expected_.clear();
         for (const auto& [group, journal] : from.journals) {
             expected_[group] = (*truth_)[{name, group}];
+            expect(live_bytes_of(group) == expected_[group].live_bytes, "the live bytes differ");
             w_.seen["kept group"] += had_.count({name, group});
             has_.emplace(name, group);
         }
-        if (!is_steady_ && !program_->temporary && w_.one_in(2)) open_temporary();
+        if (!is_steady_ && !w_.around.keeps_states && !program_->temporary && w_.one_in(2))
+            open_temporary();
         for (auto& [group, plain] : expected_) {
             if (program_->temporary) plain.may_be_dropping = false;
             check(group);
@@ -134,6 +146,8 @@ public:
         if (!is_steady_ && !program_->temporary) drop_temporary();
         into.journals = program_->state.seal(name.second);
         for (const auto& [group, append] : into.journals) {
+            expected_.at(group).live_bytes = live_bytes_of(group);
+            expected_.at(group).journal_end += append.bytes.size();
             (*truth_)[{name, group}] = expected_.at(group);
             has_.emplace(name, group);
             w_.seen["trimmed journal"] += append.begin != 0 ? 1U : 0U;
@@ -144,6 +158,14 @@ public:
         guarded([&] { return program_->state.commit(epoch), true; });
         if (!is_steady_ && program_->state.is_dropped(temporary_id)) note_dropped();
         if (!expected_.empty()) check(expected_.begin()->first);
+    }
+
+protected:
+    void use_copies() { restore_.uses_copies = true; }
+    bool follow(checkpointer& with) {
+        const bool has_worked = guarded([&] { return program_->state.follow(with); });
+        if (has_worked && !program_->state.is_restored()) has_.clear();
+        return has_worked;
     }
 
 private:
@@ -163,7 +185,7 @@ private:
         program_.emplace(
             program{stream::keyed_state(std::make_unique<unreliable_store>(w_, store_, w_.around),
                                         {.max_pending_bytes = std::size_t{256} << w_.below(10)})});
-        restore_ = {};
+        restore_.uses_copies = std::exchange(restore_, {}).uses_copies;
         had_.clear();
     }
     bool advance_restore(checkpointer& with, const checkpointer::restore& from,
@@ -176,6 +198,9 @@ private:
         ++w_.seen["restore during a drop"];
         start_program();
         throw failure("a table is being dropped"); // a generation fetches each group only once
+    }
+    std::uint64_t live_bytes_of(std::uint32_t group) const {
+        return stream::detail::keyed::access::core_of(program_->state).group(group).live_bytes();
     }
     bool is_dropping(const contents& group) const {
         return group.may_be_dropping || group.last_drop < program_->requested_drop;

@@ -30,7 +30,14 @@ public:
         return name.second < committed_.size() && committed_[name.second] == name;
     }
 
+    /// Whether a rollback has taken this commit back.
+    bool is_undone(const epoch_name& name) const { return undone_.contains(name); }
+    bool has_forgotten_inputs() const { return inputs_.size() != head_.inputs.size(); }
+
     const epoch_name& commit_of(std::uint64_t epoch) const { return committed_.at(epoch); }
+    const epoch_name& restored_by(std::uint64_t generation) const {
+        return restored_.at(generation);
+    }
 
     bool is_present(const std::string& key) const { return present_.contains(key); }
     bool has_read(const std::string& input) const { return offsets_.contains(input); }
@@ -42,16 +49,18 @@ public:
         expect(!head_.is_finished, "a finished job goes on");
         for (const auto& each : next.inputs) inputs_.insert(each.first);
         if (next.epoch > head_.epoch) on_commit(next);
+        if (next.last_rollback != head_.last_rollback) on_rollback(next.last_rollback.second);
         for (const auto& each : head_.inputs)
             expect(next.inputs.contains(each.first) ||
                        (forgettable.contains(each.first) && ended_.contains(each.first)),
                    "an input has vanished");
         if (next.epoch != 0) {
             const auto& first = next.checkpoints.at(0).about;
-            expect(epoch_name(first.generation, first.epoch) == committed_.back(),
+            expect(epoch_name(first.generation, first.epoch) == latest_,
                    "the head lacks the last checkpoint");
         }
         bases_.emplace(next.generation, next.epoch);
+        restored_.emplace(next.generation, latest_);
         named_.clear();
         for (const auto& kept : next.checkpoints)
             for (const auto& each : kept.content.objects) named_.insert(keys.of_object(each.first));
@@ -98,7 +107,7 @@ public:
     void check(const checkpointer::restore& told) {
         expect(bases_.contains(told.generation), "a restore of a generation that was never stored");
         expect(bases_.at(told.generation) == told.epoch, "a generation restores two epochs");
-        cut& its = cuts_[committed_.at(told.epoch)];
+        cut& its = cuts_[restored_by(told.generation)];
         for (std::uint32_t group = 0; group < told.owners.size(); ++group) {
             expect(told.groups.contains(group) == (told.owners[group] == told.self),
                    "a restore has other groups than the member owns");
@@ -136,7 +145,8 @@ private:
         expect(next.generation == head_.generation && next.epoch == head_.epoch + 1,
                "a commit does not follow the head");
         expect(head_.kind == stream::epoch_kind::regular, "a commit follows the last epoch");
-        const cut& its = cuts_[committed_.emplace_back(next.generation, next.epoch)];
+        latest_ = committed_.emplace_back(next.generation, next.epoch);
+        const cut& its = cuts_[latest_];
         expect(its.members == next.members.size(), "an incomplete epoch is committed");
         expect(std::ranges::includes(inputs_, its.added_inputs), "a commit lacks an added input");
         for (const auto& [name, position] : its.state.inputs) {
@@ -146,6 +156,11 @@ private:
         std::uint64_t records = 0;
         for (const auto& each : offsets_) records += each.second;
         expect(its.summary.value() == records, "the state differs from the input that was read");
+    }
+    void on_rollback(std::uint64_t epoch) {
+        latest_ = committed_.at(epoch);
+        for (const epoch_name& each : committed_)
+            if (each.second > epoch) undone_.insert(each);
     }
     static void check_totals(const auto& told, const cut& its) {
         expect(told.summary == its.summary, "a summary is inexact");
@@ -157,6 +172,9 @@ private:
     std::vector<epoch_name> committed_{epoch_name{}}; ///< by epoch
     std::map<std::uint64_t, std::uint64_t> bases_;    ///< the epoch that each generation restores
     counters offsets_;                                ///< as committed, also of forgotten inputs
+    epoch_name latest_;                            ///< the last commit, or the target of a rollback
+    std::map<std::uint64_t, epoch_name> restored_; ///< by generation
+    std::set<epoch_name> undone_;
     std::set<std::string> inputs_, ended_;
     std::map<std::string, std::string> written_;
     std::set<std::string> present_, named_, revived_;

@@ -3,6 +3,7 @@
 
 #include "oracle.hpp"
 
+#include <stream/checkpoint_store.hpp>
 #include <testing/memory_store.hpp>
 
 namespace checkpointer_simulation {
@@ -44,6 +45,15 @@ public:
         on_.after(length, [=, this] {
             if (judge_.is_present(key)) store_.put(key, *value);
         });
+    }
+    /// Returns false if the checkpoint lacks an object at the moment.
+    bool roll_back(std::uint64_t epoch) {
+        stream::checkpoint_store checkpoints(store_, "job");
+        if (!checkpoints.verify(std::to_string(epoch)).empty()) return false;
+        checkpoints.roll_back(std::to_string(epoch));
+        const auto value = store_.get(judge_.keys.of_head()).value;
+        judge_.on_head(stream::detail::checkpointing::decode_head(value.value()));
+        return true;
     }
 
 private:

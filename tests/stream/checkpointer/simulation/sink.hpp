@@ -19,19 +19,24 @@ public:
                "two transactions have one name");
     }
     void commit(std::uint32_t group, const epoch_name& name) {
-        if (!committed_.emplace(group, name).second) return;
+        if (judge_.is_undone(name) || !committed_.emplace(group, name).second) return;
         expect(judge_.is_committed(name), "the output of an open epoch is visible");
         const auto found = prepared_.extract(id(group, name));
         expect(!found.empty(), "a committed transaction had been aborted");
         for (const record& each : found.mapped())
-            expect(output_.insert(each).second, "a record is in the sink twice");
+            expect(output_.emplace(each, name).second, "a record is in the sink twice");
+    }
+    /// After a rollback, the operator deletes the output that will come again.
+    void drop_undone() {
+        std::erase_if(output_, [&](const auto& each) { return judge_.is_undone(each.second); });
     }
     /// Aborts each prepared transaction for which is_chosen(group, generation) holds.
     std::size_t abort_if(auto is_chosen) {
         return std::erase_if(prepared_, [&](const auto& each) {
             const auto& [group, name] = each.first;
             if (!is_chosen(group, name.first)) return false;
-            expect(!judge_.is_committed(name), "the output of a committed epoch is lost");
+            expect(!judge_.is_committed(name) || judge_.is_undone(name),
+                   "the output of a committed epoch is lost");
             return true;
         });
     }
@@ -42,7 +47,7 @@ private:
     const oracle& judge_;
     std::map<id, std::vector<record>> prepared_;
     std::set<id> committed_;
-    std::set<record> output_;
+    std::map<record, epoch_name> output_;
 };
 
 } // namespace checkpointer_simulation

@@ -1,0 +1,212 @@
+// SPDX-License-Identifier: Apache-2.0
+// Who waits for whom in a warm-up, and what operators see of it.
+#include "simulation/followers.hpp"
+
+#include <stream/detail/checkpointer/lineage.hpp>
+#include <stream/detail/checkpointer/messages.hpp>
+#include <stream/detail/checkpointer/transitions.hpp>
+
+namespace warm_up_test {
+
+using namespace checkpointer_simulation;
+namespace inner = stream::detail::checkpointing;
+using names = std::vector<std::string>;
+
+struct calm_job {
+    world w{1};
+    follower_settings& followers = prepare_calm_job(w);
+
+    void run(std::size_t workers) {
+        w.options.key_groups = 6;
+        w.start(workers);
+        settle(w);
+        w.run_for(4s);
+    }
+    /// Returns once the plan waits for it.
+    void start_stuck_worker() {
+        w.start();
+        w.run_for(1s);
+        followers.stuck.insert(w.around.runs.size() - 1);
+        w.run_for(4s);
+    }
+    stream::checkpointer_status status(std::size_t run) { return w.checkpointer_of(run).status(); }
+};
+
+TEST_CASE_FIXTURE(calm_job, "a job commits while a joiner warms up, and all workers show that") {
+    run(1);
+    start_stuck_worker();
+    w.await_commit(1s);
+    for (const std::size_t each : {0U, 1U}) {
+        CHECK(status(each).planned_members == names{"w0", "w1"});
+        CHECK(status(each).warming_up == std::map<std::string, std::uint32_t>{{"w1", 0}});
+    }
+    CHECK(status(0).unready_cause.empty());
+    CHECK(status(1).unready_cause == "this worker is new, and warms up before it joins");
+
+    followers.stuck.clear();
+    followers.pace = 1;
+    w.await(5s, "no progress shows", [&] { return status(0).warming_up.at("w1") > 0; });
+    CHECK(status(1).copied_groups == 3);
+    CHECK(status(1).copy_lag_bytes > 3000);
+
+    followers.pace = 50;
+    followers.max_lag = 6;
+    settle(w);
+    CHECK(status(1).unready_cause.empty());
+    CHECK(status(0).planned_members.empty());
+    CHECK(w.seen["logged warm_up_timeout"] == 0);
+}
+
+TEST_CASE_FIXTURE(calm_job, "after the timeout a cold worker joins, and loads its groups") {
+    w.options.warm_up_timeout = 8s;
+    run(1);
+    start_stuck_worker();
+    w.run_for(4s);
+    CHECK(w.members().size() == 1);
+    CHECK(status(1).unready_cause.empty());
+    settle(w, 4s);
+    CHECK(w.seen["logged warm_up_timeout"] == 1);
+    CHECK(status(1).restore_bytes > 9000);
+}
+
+TEST_CASE_FIXTURE(calm_job, "nobody waits for a worker that cannot warm up") {
+    run(1);
+    SUBCASE("its program never follows") { followers.stuck = {1}; }
+    SUBCASE("it lacks the option") { w.options.warm_up_timeout.reset(); }
+    w.start();
+    CHECK_NOTHROW(settle(w, 6s));
+}
+
+TEST_CASE_FIXTURE(calm_job, "a later joiner waits for the next plan") {
+    run(1);
+    start_stuck_worker();
+    start_stuck_worker();
+    followers.stuck.erase(1);
+    w.await(5s, "nobody joins", [&] { return w.members().size() > 1; });
+    CHECK(w.members() == world::run_list{0, 1});
+}
+
+TEST_CASE_FIXTURE(calm_job, "a plan ends with its joiner, and the generation goes on") {
+    run(2);
+    const std::uint64_t generation = w.stored().generation;
+    start_stuck_worker();
+    SUBCASE("it dies") { w.strike(2, health::dead); }
+    SUBCASE("it loses the store") { w.strike(2, health::without_store); }
+    w.await(15s, "the plan stays", [&] { return status(1).planned_members.empty(); });
+    CHECK(w.stored().generation == generation);
+}
+
+TEST_CASE_FIXTURE(calm_job, "a stop waits for the warm-up, unless all workers stop") {
+    run(2);
+    followers.stuck = {1};
+    w.strike(0, health::leaving);
+    w.run_for(5s);
+    CHECK(w.state_of(0) == health::leaving);
+    w.strike(1, health::leaving);
+    w.await(3s, "they go on", [&] { return w.have_all_exited(); });
+    CHECK(w.seen["logged stopped_uncommitted"] == 0);
+}
+
+TEST_CASE_FIXTURE(calm_job, "a recovery admits a cold worker only if the job needs it") {
+    SUBCASE("it does not") {}
+    SUBCASE("it does") { w.options.min_members = 2; }
+    run(2);
+    start_stuck_worker();
+    const std::uint64_t generation = w.stored().generation;
+    w.strike(1, health::dead);
+    w.await(10s, "no recovery", [&] { return w.stored().generation > generation; });
+    CHECK(w.members().size() == w.options.min_members);
+}
+
+TEST_CASE_FIXTURE(calm_job,
+                  "repeated recoveries keep a joiner out for no longer than the timeout") {
+    w.options.warm_up_timeout = 10s;
+    w.options.join_delay = 200ms;
+    run(1);
+    start_stuck_worker();
+    for (int failures = 0; failures < 4; ++failures) {
+        w.fail(0);
+        w.run_for(3s);
+    }
+    CHECK(w.members().size() == 2);
+}
+
+TEST_CASE_FIXTURE(calm_job, "failover copies begin in a settled generation, and outlast the next") {
+    w.options.has_failover_copies = true;
+    run(2);
+    CHECK(status(0).copied_groups == 0);
+    w.run_for(30s);
+    CHECK(status(0).copied_groups == 3);
+    w.fail(1);
+    w.run_for(5s);
+    followers.max_lag = 6;
+    w.strike(1, health::dead);
+    CHECK_NOTHROW(settle(w));
+}
+
+TEST_CASE("warm-up needs journals, and failover copies need warm-up") {
+    const auto start = [](stream::checkpointer_options options) {
+        gossip::config settings;
+        settings.name = options.job = "job";
+        const checkpointer worker(settings, 1, std::move(options));
+    };
+    CHECK_THROWS_WITH(start({.warm_up_timeout = 1s}),
+                      "checkpointer: warm_up_timeout needs has_journals");
+    CHECK_THROWS_WITH(start({.has_journals = true, .has_failover_copies = true}),
+                      "checkpointer: has_failover_copies needs warm_up_timeout");
+    CHECK_THROWS_WITH(start({.has_journals = true, .warm_up_timeout = 0s}),
+                      "checkpointer: each time is 1 ms to 24 hours");
+}
+
+/// Begins a generation, and returns the id of each group's owner as a digit.
+std::string owners_with(head& job, const std::vector<std::uint64_t>& ids) {
+    std::vector<inner::member_record> members;
+    for (const std::uint64_t id : ids) members.emplace_back().id.value = id;
+    inner::begin_predicted_generation(job, members, "a test");
+    std::string digits;
+    for (const std::uint32_t owner : job.owners) digits += std::to_string(ids.at(owner));
+    return digits;
+}
+
+// Workers of different releases predict each other's assignment.
+TEST_CASE("the assignment of key groups is fixed, whoever leads") {
+    head job;
+    job.owners.assign(11, inner::nobody);
+    job.ties = {{"a", 0}, {"b", 1}, {"c", 2}, {"d", 3}};
+    for (const auto& each : job.ties) job.inputs[each.first] = inner::nobody;
+    CHECK(owners_with(job, {3, 1, 2}) == "11231112233");
+    CHECK(owners_with(job, {3, 1, 2, 5, 4}) == "14231142533");
+    head other = job;
+    CHECK(owners_with(job, {1, 2, 5, 4}) == "14251142525");
+    CHECK(owners_with(other, {4, 1, 2, 5}) == "14251142525");
+}
+
+TEST_CASE("a lineage continues only if the next head proves that it descends from the former") {
+    head former;
+    former.generation = 2;
+    former.epoch = 7;
+    former.history = {{{.generation = 1, .epoch = 7, .committed_ms = 1000}}};
+    head next = former;
+    next.generation = 3;
+    std::uint64_t known_epoch = 7;
+
+    bool continues = false;
+    SUBCASE("it lists the last commit") { continues = true; }
+    SUBCASE("it follows a rollback") { next.last_rollback = {3, 6}; }
+    SUBCASE("it no longer lists that commit") { next.history.front().epoch = 30; }
+    SUBCASE("it lists another commit of that name") { next.history.front().committed_ms = 2000; }
+    SUBCASE("only notices have told of the generation's commits") { known_epoch = 8; }
+    SUBCASE("it has an append of one of those") {
+        known_epoch = 8;
+        next.checkpoints.emplace_back().content.journals[0].version = {former.token(), 8};
+        continues = true;
+    }
+
+    inner::lineage lineages(crdt::replica_id::of("worker", 1));
+    const std::uint64_t before = lineages.of(2);
+    lineages.on_generation(former, known_epoch, next);
+    CHECK((lineages.of(3) == before) == continues);
+    CHECK(lineages.of(2) == (continues ? before : 0));
+}
+
+} // namespace warm_up_test
