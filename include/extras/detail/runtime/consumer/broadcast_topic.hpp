@@ -67,8 +67,12 @@ public:
         for (partition& each : partitions_) begin_catch_up(each);
     }
     bool is_caught_up() const { return std::ranges::none_of(partitions_, &partition::is_behind); }
-    /// Whether the last advance() has run out of time.
-    bool has_backlog() const { return has_backlog_; }
+    /// Returns whether a catch_up() would take long. It needs a call after each advance().
+    bool check_lag() {
+        bool lags = has_backlog_;
+        for (partition& each : partitions_) lags = check_lag(each) || lags;
+        return lags;
+    }
 
     /// Reads the partitions in turns, until they are dry or the time has come. Returns whether
     /// there was a message.
@@ -109,6 +113,7 @@ public:
 
 private:
     static constexpr std::chrono::seconds retry_period{5};
+    static constexpr std::chrono::seconds max_lag{2};
     /// Messages of one partition in a row, since each round also polls those that are dry.
     static constexpr std::size_t slice = 256;
 
@@ -129,6 +134,10 @@ private:
         std::optional<stream::message> pending = {};   ///< it stays if the handler throws
         std::string problem = {}, stall = {};
         time_point next_seek = {};
+
+        std::uint64_t seen_end = 0; ///< it stays until it is reached
+        time_point seen_at = {};
+        time_point current_as_of = {}; ///< all that the partition had then is read
     };
 
     static void begin_catch_up(partition& input) {
@@ -247,6 +256,18 @@ private:
         if (!is_dry) return false;
         return source_->ended(p) || (!confirms && !source_->is_awaited(p, input.offset));
     }
+    /// A source is dry between two fetches, however far it is behind. But if nothing comes for
+    /// longer, it waits for an open transaction, as it does on every worker.
+    bool check_lag(partition& input) {
+        if (!input.is_positioned || source_->is_unreachable(input.number)) return true;
+        const std::uint64_t end = source_->end_offset(input.number).value_or(0);
+        if (polled_offset(input) >= (std::min)(input.seen_end, end)) {
+            input.seen_end = end;
+            input.current_as_of = std::exchange(input.seen_at, context_.now);
+        }
+        const bool is_moving = input.last_progress >= context_.now - max_lag / 2;
+        return is_moving && input.current_as_of < context_.now - max_lag;
+    }
     void watch_progress(partition& input) {
         const bool is_stalled = input.is_behind && input.problem.empty() && input.last_progress &&
                                 context_.now > *input.last_progress + context_.timeout;
@@ -288,8 +309,8 @@ private:
     std::function<void(const stream::message&)> on_message_;
     std::deque<partition> partitions_;
     std::size_t next_ = 0;
-    bool is_running_ = false; ///< a partition that is added from now on holds up nothing
-    bool has_backlog_ = false;
+    bool is_running_ = false;  ///< a partition that is added from now on holds up nothing
+    bool has_backlog_ = false; ///< the last advance() has run out of time
     std::uint64_t skipped_ = 0;
     time_point next_skip_log_;
 };

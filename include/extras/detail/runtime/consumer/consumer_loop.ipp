@@ -234,15 +234,20 @@ private:
             has_read = topic.advance(context_.now + assignment::max_turn / 2) || has_read;
         return has_read;
     }
+    bool check_broadcast_lag() {
+        bool lags = false;
+        for (broadcast_topic& topic : broadcasts_) lags = topic.check_lag() || lags;
+        return lags;
+    }
     /// Works on the copies, for which a member has half of its time. A worker must not count as
     /// warm while it lags behind a topic that every worker reads.
     bool follow() {
         const bool stands_by = owners_.empty();
         if (checkpoints_->source_of_copies() == nullptr || context_.now < next_follow_)
             return false;
-        if (stands_by ? std::ranges::any_of(broadcasts_, &broadcast_topic::has_backlog)
-                      : !is_reading_)
-            return false;
+        const bool must_wait = stands_by ? check_broadcast_lag() : !is_reading_;
+        // Nobody waits for a worker that has never followed.
+        if (std::exchange(has_followed_, true) && must_wait) return false;
         const auto began = context_.read_clock();
         if (!state_.follow(*checkpoints_)) return false;
         while (context_.read_clock() < began + assignment::max_turn &&
@@ -406,6 +411,7 @@ private:
     std::optional<aggregates_runner> aggregates_;
     std::uint32_t key_groups_ = 0;
     consumer_context::clock::time_point next_refresh_, next_follow_;
+    bool has_followed_ = false;
     bool has_exited_ = false;
     bool are_handlers_running_ = false;
 
