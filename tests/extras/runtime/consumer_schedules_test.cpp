@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Has generated cases.
 #include "consumer_simulation/lasting_faults.hpp"
+#include "consumer_simulation/warm_up_scenes.hpp"
 
 #include <cases.hpp>
 
@@ -17,6 +18,7 @@ void play(schedule& w, std::size_t lasting_fault) {
         expect(!w.shows(event, ""), "a sound job has a problem");
     const auto& [name, play_lasting] = lasting_faults.at(lasting_fault);
     w.log("lasting:", name);
+    if (w.has_copies()) ++w.seen["lasting fault with copies"];
     play_lasting(w);
 }
 
@@ -36,9 +38,13 @@ std::optional<counters> play_all(unsigned full_count, bool has_aggregates) {
     for (std::uint64_t seed = first; seed < first + count; ++seed) {
         const aggregates when =
             seed % 3 == 1 ? aggregates::after_a_rollout : aggregates::from_the_start;
-        schedule w(seed, has_aggregates ? when : aggregates::never);
+        // Each lasting fault comes with and without the options for copies, in turns.
+        const std::size_t faults = lasting_faults.size() - (has_aggregates ? 0 : 1);
+        const std::uint64_t turn = seed / faults + seed % faults;
+        const bool draws_copies = from_environment("JOINERY_COPIES", turn % 2) != 0;
+        schedule w(seed, has_aggregates ? when : aggregates::never, draws_copies);
         try {
-            play(w, seed % (lasting_faults.size() - (has_aggregates ? 0 : 1)));
+            play(w, seed % faults);
         } catch (const std::exception& wrong) {
             FAIL_CHECK("JOINERY_SEED=" << seed << " " << std::string(wrong.what()) << ", at "
                                        << w.now().count() << " ms");
@@ -49,11 +55,27 @@ std::optional<counters> play_all(unsigned full_count, bool has_aggregates) {
     return count >= full_count ? std::optional(seen) : std::nullopt;
 }
 
+void check_copies(counters& seen) {
+    if (from_environment("JOINERY_COPIES", 1) == 0) return;
+    std::string counts;
+    for (const std::string what :
+         {"warm-up completed", "warm-up timed out", "copy on a member", "copy on a standby",
+          "copy played slowly", "copy taken over", "copy dropped", "settled failover copies",
+          "kill with copies", "rollback with copies", "lasting fault with copies",
+          "follower misses an object", "rollout that sets the options",
+          "rollout that removes the options", "members with and without warm-up"}) {
+        CHECK_MESSAGE(seen[what] > 0, what);
+        counts += "\n  " + what + ": " + std::to_string(seen[what]);
+    }
+    MESSAGE(counts);
+}
+
 TEST_CASE("under random faults rows are exact, and come in time or /status says why not") {
     std::optional<counters> played = play_all(100, false);
     if (!played) return;
     counters& seen = *played;
     MESSAGE(seen["row"] << " rows, " << seen["timer"] << " of them from timers");
+    check_copies(seen);
     for (const std::string what : {"kill",
                                    "rescale",
                                    "freeze",
@@ -87,6 +109,7 @@ TEST_CASE(
     counters& seen = *played;
     MESSAGE(seen["window"] << " windows, " << seen["query"] << " answers, "
                            << seen["completed rollback"] << " rollbacks");
+    check_copies(seen);
     for (const std::string what : {"kill",
                                    "rescale",
                                    "freeze",
@@ -123,13 +146,36 @@ TEST_CASE(
 
 TEST_CASE("one seed gives the same rows at the same times") {
     const auto trace_of = [](std::uint64_t seed) {
-        schedule w(seed, aggregates::from_the_start);
+        schedule w(seed, aggregates::from_the_start, true);
         w.play_passing_faults(3s + 1s * joinery_test::share_of(20));
         return w.sink.trace;
     };
     const std::uint64_t first = trace_of(1);
     CHECK(first == trace_of(1));
     CHECK(first != trace_of(2));
+}
+
+TEST_CASE("warm-up: a join and a stop fetch only the last appends, and rows come meanwhile") {
+    CHECK_NOTHROW(cold_join());
+    CHECK_NOTHROW(warm_join_and_stop());
+}
+
+TEST_CASE("warm-up: nothing touches a failover copy, until a kill fetches only the last appends") {
+    CHECK_NOTHROW(kill_with_failover_copies());
+}
+
+TEST_CASE("warm-up: a joiner that stays cold is admitted after the timeout") {
+    CHECK_NOTHROW(joiner_that_never_gets_warm());
+}
+
+TEST_CASE("warm-up: a joiner is cold while it lags behind a topic that every worker reads") {
+    CHECK_NOTHROW(joiner_behind_rates({.call_time = 20ms}));
+    CHECK_NOTHROW(joiner_behind_rates({.fetch_limit = 10}));
+    CHECK_NOTHROW(joiner_without_rates());
+}
+
+TEST_CASE("warm-up: a member gives half of its time to copies at most") {
+    CHECK_NOTHROW(member_with_slow_copies());
 }
 
 } // namespace consumer_schedules_test

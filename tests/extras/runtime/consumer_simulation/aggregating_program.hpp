@@ -33,6 +33,7 @@ private:
     void on_rate(const stream::message& rate) {
         std::uint64_t& next = rates_.at(std::stoul(std::string(rate.key)));
         expect(rate.offset == next++, "a rate is skipped or repeated");
+        busy_ += handicap.call_time;
     }
     void on_window(std::uint32_t group, stream::timestamp start, const totals& all) {
         call result = call_at(window, start);
@@ -75,6 +76,7 @@ private:
     void on_join() override {
         expect(has_rates_before(started_), "a worker may join before it has read the rates");
     }
+    void before_turns() override { rates_source_.fetch_limit = handicap.fetch_limit; }
     void after_turns() override {
         if (on_.now() < next_query_) return;
         next_query_ = on_.now() + on_.between(0ms, query_period);
@@ -106,6 +108,7 @@ private:
             ++on_.seen[answer.owner ? "query for another worker" : "query without an owner"];
             return;
         }
+        expect(owns(partition), "a query is answered from a copy");
         expect(link_.commits.has_state(answer.epoch, matches),
                "a query's answer is not the committed state of its epoch");
         link_.commits.last_answer[partition] = on_.now();

@@ -72,6 +72,8 @@ struct job {
     bool confirms_end = false;
     std::size_t first_partitions = 0; ///< further ones were added while the job ran
 
+    millis copy_time{0}; ///< to play one run of a journal into a copy
+
     // Faults of the handlers.
     millis call_time{0};
     bool throws_once = false;

@@ -8,6 +8,7 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -21,6 +22,8 @@ public:
 
     bool has_had_summary = false;
     std::map<std::uint64_t, millis> generation_starts{{0, 0ms}};
+    /// By generation, the name of each key group's owner.
+    std::map<std::uint64_t, std::map<std::uint32_t, std::string>> owners;
     std::uint64_t rollback_generation = 0; ///< that the last rollback has begun
     /// When a worker last answered a query of each partition, and for the running total.
     std::map<std::uint32_t, millis> last_answer;

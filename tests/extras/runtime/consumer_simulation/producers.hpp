@@ -26,12 +26,17 @@ public:
     }
     void start_rates() {
         if (!is_running_) return;
-        const std::size_t partition = on_.below(rate_partitions);
-        job_.rates.partitions[partition].entries.push_back({.is_record = true,
-                                                            .written = on_.now(),
-                                                            .key = std::to_string(partition),
-                                                            .value = "rate"});
+        write_rates(1);
         on_.after(on_.between(10ms, 300ms), [this] { start_rates(); });
+    }
+    void write_rates(std::size_t count) {
+        for (; count > 0; --count) {
+            const std::size_t partition = on_.below(rate_partitions);
+            job_.rates.partitions[partition].entries.push_back({.is_record = true,
+                                                                .written = on_.now(),
+                                                                .key = std::to_string(partition),
+                                                                .value = "rate"});
+        }
     }
     /// Gives an empty partition sorted records, of a period that ends where write() begins.
     void write_history(input_id input, millis length, std::size_t count) {

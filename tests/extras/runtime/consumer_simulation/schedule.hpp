@@ -10,6 +10,8 @@
 namespace consumer_simulation {
 
 inline constexpr millis longest_fault = 6s;
+/// A generation of this age has all its failover copies.
+inline constexpr millis settling_time = 31s;
 inline constexpr std::size_t max_partitions = 4;
 
 /// Whether the job has windows, a running total, queries, rates and timers by the clock.
@@ -17,10 +19,11 @@ enum class aggregates : std::uint8_t { never, from_the_start, after_a_rollout };
 
 class schedule : public world {
 public:
-    schedule(std::uint64_t seed, aggregates when)
-        : world(seed), has_aggregates_(when != aggregates::never) {
+    schedule(std::uint64_t seed, aggregates when, bool draws_copies)
+        : world(seed), has_aggregates_(when != aggregates::never), draws_copies_(draws_copies) {
         choose_settings();
         if (has_aggregates_) prepare_aggregates(when);
+        if (draws_copies_) prepare_copies();
         writers.start();
         run_for(between(0ms, 3s)); // a backlog
         for (std::size_t count = 1 + below(3); count > 0; --count) start(current_);
@@ -30,6 +33,7 @@ public:
 
     /// Ends with three workers of one program, which have caught up.
     void play_passing_faults(millis length) {
+        if (running().size() > 1) sometimes_settle();
         for (const millis end = now() + length; now() < end; disturb())
             run_for(between(0ms, one_in(2) ? 1s : 4s));
         link.has_mishaps = false;
@@ -43,6 +47,7 @@ public:
             if (workers[node].runs != current_) stop(node);
         while (running().size() < 3) start(current_);
         await_recovery();
+        sometimes_settle();
     }
     void await_recovery() {
         await(3min, "the workers never form a generation", [this] { return are_all_members(); });
@@ -52,6 +57,7 @@ public:
               [this] { return are_all_members() && is_on_time(output_bound()); });
     }
     void restart(std::size_t node) {
+        if (has_copies()) ++seen["kill with copies"];
         kill(node);
         start(current_);
     }
@@ -83,6 +89,19 @@ public:
         partition_log& log = around.log_of(input);
         writers.write(input);
         log.first = log.stable_end();
+    }
+
+protected:
+    /// Leaves the settings, the producers and the workers to a scene.
+    schedule() : world(1), has_aggregates_(true) {}
+
+    bool are_all_members() const {
+        const std::vector<std::size_t> nodes = running();
+        return std::ranges::all_of(nodes, [&](std::size_t node) {
+            const stream::checkpointer_status status = network.engine(node).status();
+            return status.phase == stream::checkpointer_phase::running &&
+                   status.members.size() == nodes.size();
+        });
     }
 
 private:
@@ -124,15 +143,24 @@ private:
             ++seen["a day's backlog"];
         }
     }
-
-    bool are_all_members() const {
-        const std::vector<std::size_t> nodes = running();
-        return std::ranges::all_of(nodes, [&](std::size_t node) {
-            const stream::checkpointer_status status = network.engine(node).status();
-            return status.phase == stream::checkpointer_phase::running &&
-                   status.members.size() == nodes.size();
-        });
+    void prepare_copies() {
+        if (one_in(2)) around.copy_time = usual_copy_time_ = between(1ms, 30ms);
+        if (one_in(5))
+            after(between(2s, 12s), [this] { switch_copies(); });
+        else
+            draw_copies();
     }
+    void draw_copies() {
+        const copies kept = one_in(3) ? copies::for_rescales : copies::for_failover;
+        set_copies(kept, between(100ms, one_in(3) ? 2s : 20s));
+    }
+    /// In a younger generation, members keep only the failover copies that they happen to have.
+    void sometimes_settle() {
+        if (!options.has_failover_copies || !one_in(5)) return;
+        run_for(settling_time);
+        if (has_copies()) ++seen["settled failover copies"];
+    }
+
     bool is_on_time(millis bound, std::optional<std::uint32_t> except = {}) {
         // Otherwise the guide makes no promise for timers that no later click fires.
         const bool follows_clock =
@@ -168,8 +196,9 @@ private:
             {"canary", [&] { try_canary(length); }},
             {"growth", [&] { grow(length); }},
             {"retention", [&] { trim(); }}};
-        if (has_aggregates_) {
+        if (has_aggregates_)
             faults["rates outage"] = [&] { suspend(around.rates.is_reachable, length); };
+        if (has_aggregates_ || draws_copies_) {
             faults["lost objects"] = [&] { lose_objects(3, length); };
             faults["rollback"] = [&] { roll_back_after(between(1s, longest_fault)); };
         }
@@ -177,6 +206,25 @@ private:
         log(name);
         ++seen[name];
         inflict();
+        if (draws_copies_) disturb_copies(length);
+    }
+    /// These come on top of the other faults.
+    void disturb_copies(millis length) {
+        if (one_in(12)) switch_copies();
+        if (!one_in(5)) return;
+        log("slow copies");
+        around.copy_time = between(100ms, 1500ms);
+        after(length, [this] { around.copy_time = usual_copy_time_; });
+    }
+    /// A rolling update of the options. It may miss a worker, which then differs for good.
+    void switch_copies() {
+        const bool removes = options.warm_up_timeout && one_in(2);
+        removes ? set_copies(copies::none, {}) : draw_copies();
+        std::vector<std::size_t> nodes = running();
+        if (nodes.size() > 4) return;
+        if (nodes.size() > 1 && one_in(2)) nodes.erase(nodes.begin() + long(below(nodes.size())));
+        ++seen[removes ? "rollout that removes the options" : "rollout that sets the options"];
+        roll_out(nodes);
     }
     void slow_down(millis length) {
         around.call_time = between(1ms, 300ms);
@@ -257,6 +305,8 @@ private:
 
     bool has_aggregates_; ///< at the latest once the passing faults are over
     version current_;     ///< of the workers that start now
+    bool draws_copies_ = false;
+    millis usual_copy_time_{0};
 };
 
 } // namespace consumer_simulation

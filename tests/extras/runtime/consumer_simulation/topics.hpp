@@ -71,6 +71,8 @@ public:
 
     topic_source(stage& on, const topic& from) : on_(on), topic_(from) {}
 
+    std::optional<std::uint64_t> fetch_limit; ///< in entries
+
     std::uint32_t partitions() const { return static_cast<std::uint32_t>(readers_.size()); }
     void refresh() {
         if (topic_.is_reachable || readers_.empty()) readers_.resize(topic_.partitions.size());
@@ -140,6 +142,7 @@ private:
             its.next_fetch = on_.now() + on_.between(0ms, topic_.staleness);
             its.end = its.log->end();
             its.stable_end = its.log->stable_end();
+            if (fetch_limit) its.stable_end = std::min(its.stable_end, its.next + *fetch_limit);
         }
         return its;
     }

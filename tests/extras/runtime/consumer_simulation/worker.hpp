@@ -3,6 +3,7 @@
 
 #include "node.hpp"
 #include "oracle.hpp"
+#include "watched_store.hpp"
 
 #include <extras/consumer_base.hpp>
 #include <stream/checkpointer.hpp>
@@ -18,13 +19,21 @@ struct sink_link {
     bool has_mishaps = true;
 };
 
+/// What slows one worker's reading of the rates.
+struct rates_handicap {
+    millis call_time{0};
+    std::optional<std::uint64_t> fetch_limit = {};
+};
+
 /// One run of a worker, with any program.
 class worker {
 public:
+    rates_handicap handicap;
+
     virtual ~worker() = default;
     virtual network_node make_node(const gossip::config& settings,
                                    const stream::checkpointer_options& options) = 0;
-    /// Returns how long its handlers have taken.
+    /// Returns how long its handlers and copies have taken.
     virtual millis step(network_node& node) = 0;
     virtual bool has_exited() const = 0;
     virtual extras::detail::consumer_status status() const = 0;
@@ -76,6 +85,7 @@ public:
 
     network_node make_node(const gossip::config& settings,
                            const stream::checkpointer_options& options) override {
+        name_ = settings.name;
         // The budget follows from `keep`. Only the consumer gets a large one, since a head with so
         // many checkpoints would be slow.
         stream::checkpointer_options fitted = options;
@@ -93,6 +103,7 @@ public:
             else if (output_.awaits(asked))
                 send(asked);
         }
+        before_turns();
         try {
             const stream::timestamp wall(start_of_run + on_.now());
             while (consumer_.run_turn(wall) && !loop_.has_exited() && busy_ == 0ms) {}
@@ -108,7 +119,10 @@ public:
             node.join();
         }
         after_turns();
-        while (const auto next = output_.poll_step()) send(*next);
+        while (const auto next = output_.poll_step()) {
+            expect(owns(next->slot.index()), "the outbox delivers from a copy");
+            send(*next);
+        }
         expect(!output_.poll_warning() || link_.commits.rollback_generation != 0,
                "a sound job is warned of repeated output");
         if (output_.poll_skipped_fields()) ++on_.seen["row of the newer program"];
@@ -123,7 +137,21 @@ protected:
     /// Is called with each row before it is emitted.
     virtual void aggregate(std::uint32_t /*group*/, call& /*row*/) {}
     virtual void on_join() {}
+    virtual void before_turns() {}
     virtual void after_turns() {}
+
+    /// Whether the stored head has given the group to this worker for its last restore, and the
+    /// state has not released it since.
+    bool owns(std::uint32_t group) const {
+        const auto& core = stream::detail::keyed::access::core_of(state_);
+        return core.has(group) && link_.commits.owners[core.generation()][group] == name_;
+    }
+    void on_copy() {
+        busy_ += job_.copy_time;
+        ++on_.seen["copy played"];
+        ++on_.seen[state_.is_restored() ? "copy on a member" : "copy on a standby"];
+        if (job_.copy_time > 100ms) ++on_.seen["copy played slowly"];
+    }
 
     static std::int64_t ms_of(stream::timestamp time) { return time.time_since_epoch().count(); }
     static call call_at(origin source, stream::timestamp time, std::string_view key = {}) {
@@ -175,6 +203,7 @@ protected:
         return result;
     }
     void emit(std::uint32_t group, const call& result) {
+        expect(owns(group), "a handler is called for a copy");
         Row row{};
         row.result = result;
         row.result.epoch = state_.open_epoch();
@@ -205,10 +234,14 @@ protected:
     stage& on_;
     job& job_;
     sink_link& link_;
+    std::string name_;
     millis busy_{0}; ///< in this step
     std::array<topic_source, 3> sources_{
         {{on_, job_.topics[profiles]}, {on_, job_.topics[clicks]}, {on_, job_.topics[audit]}}};
-    stream::keyed_state state_{{.max_pending_bytes = 64U << 10U}};
+    stream::keyed_state state_{
+        std::make_unique<watched_store>(on_, std::bind_front(&program::owns, this),
+                                        [this] { on_copy(); }),
+        {.max_pending_bytes = 64U << 10U}};
     stream::keyed_table<std::string, std::string> profiles_ =
         state_.table<std::string, std::string>(1);
     /// The number of clicks, and the deadline.

@@ -17,6 +17,9 @@ struct version {
     friend bool operator==(const version&, const version&) = default;
 };
 
+/// Neither option, warm_up_timeout alone, or also has_failover_copies.
+enum class copies : std::uint8_t { none, for_rescales, for_failover };
+
 /// Consumers with real checkpointers, their network, store and sink. A worker's number is that of
 /// its node. Whatever goes wrong throws.
 class world : public stage {
@@ -28,6 +31,7 @@ public:
         std::unique_ptr<worker> program;
         version runs;
         bool is_dead = false, is_leaving = false, has_store = true;
+        bool warms_up = false;
         millis frozen_until{0};
     };
 
@@ -54,6 +58,14 @@ public:
             if (!workers[node].is_dead && !workers[node].is_leaving) all.push_back(node);
         return all;
     }
+    static std::string name_of(std::size_t node) { return "w" + std::to_string(node); }
+    stream::checkpointer_status status_of(std::size_t node) const {
+        return network.engine(node).status();
+    }
+    bool has_copies() const {
+        return std::ranges::any_of(
+            running(), [this](std::size_t node) { return status_of(node).copied_groups != 0; });
+    }
     bool have_all_exited() const { return std::ranges::all_of(workers, &process::is_dead); }
     /// Whether a worker's /status has a problem of this event whose text has these words.
     bool shows(const std::string& event, const std::string& words) const {
@@ -64,13 +76,20 @@ public:
         return false;
     }
 
+    /// For the workers that start from now on.
+    void set_copies(copies kept, millis timeout) {
+        options.warm_up_timeout.reset();
+        if (kept != copies::none) options.warm_up_timeout = timeout;
+        options.has_failover_copies = kept == copies::for_failover;
+        log("new workers have copies of kind", static_cast<int>(kept), "within", timeout.count());
+    }
     void start(version runs) {
         const std::size_t node = workers.size();
         gossip::config settings;
-        settings.name = settings.address = "w" + std::to_string(node);
-        for (const std::size_t other : running())
-            settings.seeds.push_back("w" + std::to_string(other));
+        settings.name = settings.address = name_of(node);
+        for (const std::size_t other : running()) settings.seeds.push_back(name_of(other));
         process& added = workers.emplace_back(process{.program = {}, .runs = runs});
+        added.warms_up = options.warm_up_timeout.has_value();
         if (runs.has_aggregates)
             added.program =
                 std::make_unique<aggregating_program>(*this, around, link, runs.is_newer);
@@ -123,6 +142,7 @@ public:
             stream::detail::checkpointing::decode_head(store_.get(keys().of_head()).value.value());
         commits.rollback_generation = head_.generation;
         ++seen["completed rollback"];
+        if (has_copies()) ++seen["rollback with copies"];
         if (head_.last_watermark() < former) ++seen["rollback of the watermark"];
     }
     void unpin() {
@@ -138,6 +158,7 @@ public:
             const std::optional<std::string> value = store_.get(key).value;
             if (!value || !one_in(rarity)) continue;
             store_.erase(key);
+            lost_keys_.insert(key);
             after(length, [this, key, value] { store_.put(key, *value); });
         }
     }
@@ -161,13 +182,24 @@ private:
         return stream::detail::checkpointing::job_keys(options.job);
     }
     void on_head(head next) {
-        commits.generation_starts.try_emplace(next.generation, now());
+        if (commits.generation_starts.try_emplace(next.generation, now()).second)
+            on_generation(next);
         if (next.epoch != head_.epoch) {
             log("epoch", next.epoch, "commits a summary of", next.latest().summary.size(), "bytes");
             check_summary(next.latest().summary.size());
             commits.on_commit(next.checkpoints.front().about.generation, next.epoch);
         }
         head_ = std::move(next);
+    }
+    void on_generation(const head& next) {
+        std::set<bool> warm_ups;
+        for (std::uint32_t group = 0; group < next.owners.size(); ++group) {
+            if (next.owners[group] >= next.members.size()) continue;
+            const std::string& name = next.members[next.owners[group]].name;
+            commits.owners[next.generation][group] = name;
+            warm_ups.insert(workers[std::stoul(name.substr(1))].warms_up);
+        }
+        if (warm_ups.size() > 1) ++seen["members with and without warm-up"];
     }
     /// A summary stops the workers without one, so the first must wait until they read no input.
     void check_summary(std::size_t size) {
@@ -206,15 +238,24 @@ private:
         while (const auto entry = its.poll_log()) {
             log("node", node, entry->message);
             if (entry->event == "object_damaged") ++seen["damage found"];
+            if (entry->event == "warm_up_timeout") ++seen["warm-up timed out"];
+            if (entry->message.starts_with("all planned members")) ++seen["warm-up completed"];
         }
     }
     void serve(std::size_t node, request asked) {
         if (!has_store || !workers[node].has_store)
             store_.inject(testing::memory_store::fault::unavailable);
         asked.perform(store_);
+        if (is_lost_to_standby(node, asked)) ++seen["follower misses an object"];
         if (asked.what == request::kind::put && asked.result.ok() && asked.key == keys().of_head())
             on_head(stream::detail::checkpointing::decode_head(asked.value.value()));
         after(between(0ms, store_latency), [this, node, asked] { answer(node, asked); });
+    }
+    /// A worker on standby reads objects only for its copies.
+    bool is_lost_to_standby(std::size_t node, const request& done) {
+        return done.what == request::kind::get && lost_keys_.contains(done.key) &&
+               done.result.ok() && !done.value && !workers[node].is_dead &&
+               status_of(node).phase == stream::checkpointer_phase::standby;
     }
     void answer(std::size_t node, const request& done) {
         if (now() < workers[node].frozen_until)
@@ -224,7 +265,8 @@ private:
     }
 
     testing::memory_store store_;
-    head head_; ///< as it is stored, except for savepoints
+    std::set<std::string> lost_keys_; ///< now or earlier
+    head head_;                       ///< as it is stored, except for savepoints
 };
 
 } // namespace consumer_simulation
