@@ -32,13 +32,14 @@ spec:
   strategy:
     rollingUpdate: {maxSurge: 1, maxUnavailable: 0} # so the job never has fewer members
   minReadySeconds: 10 # above join_delay: a new worker is a member before an old one stops
+  progressDeadlineSeconds: 900 # above two warm-ups: that for a stop, then that of the new worker
   selector:
     matchLabels: {app: joinery-workers}
   template:
     metadata:
       labels: {app: joinery-workers}
     spec:
-      terminationGracePeriodSeconds: 120 # above a restore and two epochs, or input is replayed
+      terminationGracePeriodSeconds: 420 # the warm-up, a restore and two epochs
       automountServiceAccountToken: false
       securityContext:
         runAsNonRoot: true
@@ -70,6 +71,8 @@ spec:
             - {name: JOINERY_HOST_SECRET, value: /etc/joinery/secret}
             - {name: JOINERY_HOST_STATUS, value: "0.0.0.0:9117"}
             - {name: JOINERY_HOST_LOG_FORMAT, value: json}
+            # Three times what a worker takes to load its share of the keyed state; 0 turns it off.
+            - {name: JOINERY_CHECKPOINTER_WARM_UP_SECONDS, value: "300"}
           ports: # add that of your shuffle
             - {name: gossip, containerPort: 7117, protocol: UDP}
             - {name: status, containerPort: 9117}
@@ -87,7 +90,8 @@ spec:
             timeoutSeconds: 2
           resources: # room for the key groups of a worker that is lost
             # The disk serves a job with 4 GiB on RocksDB: three times a worker's share after a
-            # failure, plus memory_bytes. Remove it if the state is in memory.
+            # failure, plus memory_bytes. Double it for has_failover_copies, and remove it if the
+            # state is in memory.
             requests: {cpu: "1", memory: 2Gi, ephemeral-storage: 7Gi}
             limits: {memory: 2Gi}
           securityContext:

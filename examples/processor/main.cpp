@@ -27,10 +27,8 @@ public:
             try {
                 if (auto event = checkpoints_.poll())
                     std::visit([&](auto& each) { on(each); }, *event);
-                else if (is_running_)
-                    pipeline_->step(checkpoints_);
                 else
-                    env_.events.wait(std::chrono::seconds(1));
+                    step();
             } catch (const transient_error& error) {
                 is_running_ = false;
                 checkpoints_.fail(generation_, error.what());
@@ -39,6 +37,14 @@ public:
     }
 
 private:
+    void step() {
+        if (env_.counts.state.follow(checkpoints_)) env_.events.wake(); // there may be more to do
+        if (is_running_)
+            pipeline_->step(checkpoints_);
+        else
+            env_.events.wait(std::chrono::milliseconds(50));
+    }
+
     void on(const checkpointer::restore& event) {
         generation_ = event.generation;
         on(checkpointer::standby());
@@ -118,7 +124,9 @@ int main(int argc, char** argv) try {
                               .min_members = given.min_members,
                               .head_timeout = given.head_timeout,
                               .join_delay = given.join_delay,
-                              .has_journals = true});
+                              .has_journals = true,
+                              .warm_up_timeout = given.warm_up_timeout,
+                              .has_failover_copies = given.has_failover_copies});
     std::cout << "listening " << host.listen_address() << std::endl;
     worker(checkpoints, env).run();
     return 0;

@@ -6,6 +6,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 
 namespace processor {
@@ -24,17 +25,22 @@ inline constexpr const char* usage =
   --interval-ms N       between checkpoints (1000)
   --min-members N       the job waits for this many workers (1)
   --head-timeout-ms N   before new workers take over from dead ones (10000)
-  --join-delay-ms N     before a new worker is admitted (2000))";
+  --join-delay-ms N     before a new worker is admitted (2000)
+  --warm-up-ms N        for the next owners to load their groups before a rescale (0, none)
+  --failover-copies 1   keeps copies of the groups that a crash would move here (0))";
 
 struct settings {
     file_source::options input;
     std::string output, store, job, shuffle;
     std::size_t min_members;
     std::chrono::milliseconds timer, interval, head_timeout, join_delay;
+    std::optional<std::chrono::milliseconds> warm_up_timeout;
+    bool has_failover_copies;
 };
 
 settings read_settings(auto& flags) {
     using std::chrono::milliseconds;
+    const milliseconds warm_up(flags.number("warm-up-ms", 0));
     return {.input = {flags.argument("input"), flags.number("rate", 0)},
             .output = flags.argument("output", "counts.db"),
             .store = flags.argument("store", "sqlite:store.db"),
@@ -44,7 +50,9 @@ settings read_settings(auto& flags) {
             .timer = milliseconds(flags.number("timer-ms", 2000)),
             .interval = milliseconds(flags.number("interval-ms", 1000)),
             .head_timeout = milliseconds(flags.number("head-timeout-ms", 10'000)),
-            .join_delay = milliseconds(flags.number("join-delay-ms", 2000))};
+            .join_delay = milliseconds(flags.number("join-delay-ms", 2000)),
+            .warm_up_timeout = warm_up.count() != 0 ? std::optional(warm_up) : std::nullopt,
+            .has_failover_copies = flags.number("failover-copies", 0) != 0};
 }
 
 } // namespace processor

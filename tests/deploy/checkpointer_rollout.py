@@ -1,8 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """checkpointer_rollout.py PROCESSOR: a rolling update by the rules of deploy/checkpointer.yaml
-keeps the job's size, and replays nothing."""
+keeps the job's size, warms the next owners up, and replays nothing."""
 from __future__ import annotations
 
+import json
+import os
 import re
 import signal
 import sys
@@ -24,9 +26,16 @@ REPLICAS, MAX_SURGE, MAX_UNAVAILABLE, MIN_READY, GRACE = (
     setting(name, after="kind: Deployment") for name in
     ("replicas", "maxSurge", "maxUnavailable", "minReadySeconds", "terminationGracePeriodSeconds"))
 PROBE_PERIOD = setting("periodSeconds", after="readinessProbe")
+PROGRESS_DEADLINE = setting("progressDeadlineSeconds", after="kind: Deployment")
+WARM_UP_VARIABLE = "JOINERY_CHECKPOINTER_WARM_UP_SECONDS"
+WARM_UP = int(re.search(rf'{WARM_UP_VARIABLE}, value: "(\d+)"', MANIFEST)[1])
 FAILURE_THRESHOLD = 3  # the default of Kubernetes
 JOB_STATE_GIB = 4  # as a comment of the manifest says
 ROCKSDB_MEMORY_GIB = 0.25  # the default of memory_bytes
+
+
+def status_of(job: Job, worker: Worker) -> dict:
+    return json.loads(job.page(worker, "status")[1])["checkpointer"]
 
 
 @dataclass
@@ -39,6 +48,7 @@ class Pod:
         is_ready = job.page(self.worker, "readyz")[0] == 200
         self.failures = 0 if is_ready else self.failures + 1
         if is_ready and self.ready_since is None:
+            assert status_of(job, self.worker)["own_groups"] > 0, "it is ready before it joins"
             self.ready_since = time.monotonic()
         elif self.failures >= FAILURE_THRESHOLD:
             self.ready_since = None
@@ -80,13 +90,25 @@ def check_scratch_space() -> None:
     assert int(request[1]) >= 3 * share_after_failure + ROCKSDB_MEMORY_GIB
 
 
+def check_warm_restores(job: Job) -> None:
+    """A cold restore after the last stop would fetch a quarter of the state."""
+    statuses = [status_of(job, worker) for worker in job.running]
+    fetched = sum(each["restore_bytes"] for each in statuses)
+    state = statuses[0]["epochs"][0]["state_bytes"]
+    print(f"the last restore fetched {fetched} of {state} bytes")
+    assert fetched < state / 10
+
+
 def main(program: str) -> None:
     check_scratch_space()
+    assert GRACE >= WARM_UP + 60 and PROGRESS_DEADLINE > 2 * WARM_UP
+    os.environ[WARM_UP_VARIABLE] = str(WARM_UP)
     with temporary_job(program) as job:
         job.grow_to(REPLICAS)
         before = job.running[0].events[-1].generation
         roll_out(job)
         job.grow_to(REPLICAS)
+        check_warm_restores(job)
 
         sizes = {event.generation: event.members for event in job.events()
                  if event.kind == "restored" and event.generation > before}
