@@ -17,6 +17,7 @@ set(slow_tests_of_shards busy_schedules churn overload scenarios_data scenarios_
 
 set(slow_tests_of_stream
   checkpointer_mixed exhaustive gossiped job_archive keyed_schedules live_runs live_scenarios
-  live_zones mixed_schema open_epochs outage source_keyed worker_cluster worker_disk worker_runs)
+  live_zones mixed_schema open_epochs outage source_keyed warm_up_schedules worker_cluster
+  worker_disk worker_runs)
 
 set(slow_tests_of_testing exhaustive_causal exhaustive_more nemesis)

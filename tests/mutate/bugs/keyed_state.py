@@ -49,7 +49,7 @@ KEYED: dict[str, list[Edit]] = {
         (GROUP, "drop_staged(); finish_if_played();",
          "@ if (BUG) stored_version_ = journal.version;")],
     "load_over_old": unless(GROUP, "store_.clear(id_);"),
-    "versions_survive_error": unless(CORE, "copies_.retain(0);"),
+    "versions_survive_error": unless(CORE, "copies_.clear();"),
 }
 
 DELIVERY: dict[str, list[Edit]] = {

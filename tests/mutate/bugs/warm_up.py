@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Bugs in the copies of key groups. The schedules with warm-up must find each."""
+"""Bugs in the copies of key groups. The schedules with warm-up find most, and scenes the rest."""
 
 from subject import Edit, UnitTests, before, instead, unless
 
@@ -29,16 +29,15 @@ BUGS: dict[str, list[Edit]] = {
     "staged_parts_stay": unless(GROUP, "store_.drop_staged(id_);"),
     "parts_as_they_arrive": instead(GROUP, "part.offset - staged_from_", "staged_bytes_"),
     "live_bytes_forgotten": before(GROUP, "lineage_ = lineage;", "stored_live_bytes_.reset();"),
-    "copies_survive_error": unless(CORE, "copies_.retain(0);"),
+    "copies_survive_error": unless(CORE, "copies_.clear();"),
     "awaits_collected_object": instead(FOLLOWER, "!fetch_ || fetch_->is_complete()", "true"),
-    "awaits_trimmed_bytes": [(FOLLOWER, "skip(fetch_->relocate(io_));",
-                              "if (BUG) fetch_->relocate(io_); else @")],
+    "awaits_trimmed_bytes": [(FOLLOWER, "skip(fetch_->relocate(former, io_));",
+                              "if (BUG) fetch_->relocate(former, io_); else @")],
     "owner_not_told": unless(FOLLOWER, "owners.insert(head_.owners.at(group));"),
-    "warm_at_once": instead(WARM_UP, "is_warm_ || !has_polled_", "true"),
+    "warm_at_once": instead(WARM_UP, "context_.now < warm_until_", "true"),
     "recovery_admits_cold": instead(RECOVERY, "call_->has_joiner(*timeout)", "true"),
-    "leader_changes_owners": instead(
-        RECOVERY, "context_.options.warm_up_timeout || planned != nullptr", "false"),
+    "leader_changes_owners": instead("checkpointer/transitions.hpp", "std::move(ordered)",
+                                     "members"),
 }
 
-SUBJECT = UnitTests("include/stream/detail/{}", BUGS,
-                    "tests/stream/checkpointer/warm_up_schedules_test.cpp")
+SUBJECT = UnitTests("include/stream/detail/{}", BUGS, "tests/stream/*/warm_up_*test.cpp")

@@ -69,6 +69,23 @@ TEST_CASE_FIXTURE(calm_job, "after the timeout a cold worker joins, and loads it
     CHECK(status(1).restore_bytes > 9000);
 }
 
+TEST_CASE_FIXTURE(calm_job, "a joiner warms up although the bytes that it awaits are trimmed") {
+    w.options.object_bytes = 512;
+    w.options.verify_interval = 100ms;
+    run(1);
+    followers.pace = 1;
+    w.start();
+    w.await(5s, "it does not follow", [&] { return status(1).copied_groups != 0; });
+    followers.stuck = {1};
+    for (int count = 0; count < 40; ++count) w.lose_object(forever);
+    w.await(30s, "no repair trims the journal",
+            [&] { return w.stored().latest().journals.at(5).begin != 0; });
+    w.run_for(2s);
+    followers.stuck.clear();
+    followers.pace = 50;
+    CHECK_NOTHROW(settle(w, 20s));
+}
+
 TEST_CASE_FIXTURE(calm_job, "nobody waits for a worker that cannot warm up") {
     run(1);
     SUBCASE("its program never follows") { followers.stuck = {1}; }
@@ -92,6 +109,10 @@ TEST_CASE_FIXTURE(calm_job, "a plan ends with its joiner, and the generation goe
     start_stuck_worker();
     SUBCASE("it dies") { w.strike(2, health::dead); }
     SUBCASE("it loses the store") { w.strike(2, health::without_store); }
+    SUBCASE("it stops") {
+        followers.stuck.clear();
+        w.strike(2, health::leaving);
+    }
     w.await(15s, "the plan stays", [&] { return status(1).planned_members.empty(); });
     CHECK(w.stored().generation == generation);
 }
@@ -105,6 +126,70 @@ TEST_CASE_FIXTURE(calm_job, "a stop waits for the warm-up, unless all workers st
     w.strike(1, health::leaving);
     w.await(3s, "they go on", [&] { return w.have_all_exited(); });
     CHECK(w.seen["logged stopped_uncommitted"] == 0);
+}
+
+TEST_CASE_FIXTURE(calm_job, "a worker that stops during another's last epoch stays to hand over") {
+    run(3);
+    followers.max_lag = 6;
+    const world::run_list members = w.members();
+    w.strike(members[2], health::leaving);
+    w.around.snapshot_time = 600ms;
+    w.await(5s, "no warm-up", [&] { return w.seen["logged warm_up"] > 3; });
+    w.await_commit(2s);
+    w.run_for(300ms);
+    SUBCASE("the leader") { w.strike(members[0], health::leaving); }
+    SUBCASE("another member") { w.strike(members[1], health::leaving); }
+    CHECK_NOTHROW(settle(w, 10s));
+    CHECK(w.around.reads == w.around.records());
+}
+
+TEST_CASE_FIXTURE(calm_job, "the warm-up for a stop outlasts a passing fault") {
+    run(1);
+    start_stuck_worker();
+    SUBCASE("an outage of the store") {
+        w.strike(0, health::leaving);
+        w.suspend(w.has_store, 8s);
+    }
+    SUBCASE("the deadline of an earlier join") {
+        w.run_for(52s);
+        w.strike(0, health::leaving);
+    }
+    followers.max_lag = 6;
+    w.run_for(12s);
+    followers.stuck.clear();
+    CHECK_NOTHROW(settle(w, 10s));
+}
+
+TEST_CASE_FIXTURE(calm_job, "a worker that falls behind again is no longer warm") {
+    run(1);
+    w.start();
+    start_stuck_worker();
+    REQUIRE(!status(0).warming_up.contains("w1"));
+    followers.stuck.insert(1);
+    w.run_for(8s);
+    CHECK(status(0).warming_up.contains("w1"));
+}
+
+TEST_CASE_FIXTURE(calm_job, "a repair for a warm-up does not wait for a long interval") {
+    w.options.interval = 5min;
+    run(2);
+    for (int count = 0; count < 20; ++count) w.lose_object(forever);
+    w.strike(1, health::leaving);
+    CHECK_NOTHROW(settle(w, 30s));
+}
+
+TEST_CASE_FIXTURE(calm_job, "groups that move for new inputs are warmed up too") {
+    w.options.interval = 30s;
+    w.options.head_read_interval = 20s;
+    w.options.tied_inputs = {{"first", 0}};
+    run(2);
+    const head before = w.stored();
+    followers.max_lag = 1;
+    for (const std::uint32_t group : {1U, 2U, 3U})
+        w.checkpointer_of(w.members()[0]).add_tied_input("in " + std::to_string(group), group);
+    w.await(10s, "no rescale", [&] { return w.stored().generation > before.generation; });
+    settle(w);
+    CHECK(w.stored().owners != before.owners);
 }
 
 TEST_CASE_FIXTURE(calm_job, "a recovery admits a cold worker only if the job needs it") {
@@ -142,6 +227,26 @@ TEST_CASE_FIXTURE(calm_job, "failover copies begin in a settled generation, and 
     followers.max_lag = 6;
     w.strike(1, health::dead);
     CHECK_NOTHROW(settle(w));
+}
+
+TEST_CASE_FIXTURE(calm_job, "a plan interrupts the first load of failover copies") {
+    w.options.has_failover_copies = true;
+    run(3);
+    followers.pace = 1;
+    w.await(30s, "no copies begin", [&] { return status(0).copied_groups == 2; });
+    followers.stuck = {0};
+    w.strike(1, health::leaving);
+    w.run_for(2s);
+    CHECK(status(0).copied_groups == 1);
+}
+
+TEST_CASE_FIXTURE(calm_job, "a recovery that drops a leaver admits its planned successor") {
+    run(2);
+    start_stuck_worker();
+    w.strike(0, health::leaving);
+    w.run_for(2s);
+    w.fail(1);
+    CHECK_NOTHROW(settle(w, 5s));
 }
 
 TEST_CASE("warm-up needs journals, and failover copies need warm-up") {

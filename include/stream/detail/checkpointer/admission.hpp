@@ -33,13 +33,13 @@ public:
                 standbys.insert(id == caller ? standbys.begin() : standbys.end(), &each);
 
         has_stragglers_ = drop_stragglers(standbys.size(), ms_of(restore_timeout));
-        const bool is_planned =
+        const bool are_invited =
             invited && !has_stragglers_ && keep_only(*invited, standbys, min_members);
         const bool has_vacancy = has_stragglers_ || (current.awaits_rescale() &&
                                                      chosen_.size() < current.members.size());
         // A process in a crash loop is new each time, so recovery alone admits nobody.
         const bool admits = !standbys.empty() && (chosen_.size() < min_members || has_vacancy ||
-                                                  is_planned || replies.has_joiner());
+                                                  are_invited || replies.has_joiner());
         if (admits) chosen_.insert(chosen_.end(), standbys.begin(), standbys.end());
         // Only the caller is known to reach them all.
         choose_leader(is_overdue || admits ? std::optional(caller) : std::nullopt);

@@ -219,15 +219,20 @@ private:
     void promise_to_stay() {
         promised_until_ = shared.now + 3 * shared.options.roll_call + 2 * link.latency();
     }
+    /// Nobody has warmed up for a stop that comes during a last epoch, so it waits for the next.
+    bool defers_stop() const {
+        return as_member && as_member->known().last_epoch() != 0 && copies.is_kept_by_plan() &&
+               shared.now < stop_deadline_;
+    }
     bool may_stop() {
         if (link.has_lost_commit()) return true;
         const bool may_be_admitted = link.fresh_as_of() < promised_until_;
-        input_deadline_ = (std::min)(input_deadline_, shared.now + shared.options.epoch_timeout);
+        stop_deadline_ = (std::min)(stop_deadline_, shared.now + shared.options.epoch_timeout);
         const bool adds_inputs = may_add_inputs() && probe_.can_write() &&
-                                 !has_uncommitted_work() && shared.now < input_deadline_;
+                                 !has_uncommitted_work() && shared.now < stop_deadline_;
         if (link.is_answering() && (may_be_admitted || adds_inputs)) return false;
         if (!as_member) return true;
-        if (as_member->known().kind == epoch_kind::rescale) {
+        if (as_member->known().kind == epoch_kind::rescale && !defers_stop()) {
             if (as_member->reported().has_confirmed_last) return true;
             if (!as_member->has_failed()) return false;
         }
@@ -257,14 +262,15 @@ private:
             link.is_readable() &&
             !(as_member && as_member->download_failing_for() > restore_timeout_ / 2);
         const bool is_ready = can_read && probe_.can_write() && !is_hung && !final_event;
-        call reply{is_ready && !shared.is_stopping ? call::kind::ready : call::kind::not_ready,
-                   question.number, as_member ? 0 : ms_of(shared.now - standby_since_)};
+        const bool leaves = shared.is_stopping && !defers_stop();
+        call reply{is_ready && !leaves ? call::kind::ready : call::kind::not_ready, question.number,
+                   as_member ? 0 : ms_of(shared.now - standby_since_)};
         if (is_extended)
             reply.state = {.store = link.view(),
                            .summary_fields = shared.codec.fields,
                            .restore_ms = ms_of(restore.elapsed()),
                            .is_loading = restore.is_loading(),
-                           .is_stopping = is_ready && shared.is_stopping,
+                           .is_stopping = is_ready && leaves,
                            .awaits_lost_object = as_member && as_member->awaits_lost_object()};
         return reply;
     }
@@ -281,6 +287,7 @@ private:
         } else if (received.what == call::kind::other_store) {
             diagnostics_.on_other_store(from);
         } else if (received.what == call::kind::plan) {
+            if (received.value > head_.sequence) return link.hurry();
             copies.on_plan(from, received);
         } else if (received.what == call::kind::progress) {
             if (as_leader) as_leader->on_progress(from, received);
@@ -449,7 +456,8 @@ private:
         if (recovery_->has_replies()) {
             const call own_reply = reply_to({.value = capability::all});
             if (auto next = recovery_->successor(own_reply, copies.next_plan())) {
-                if (next->is_member(peers.self.id) && !shared.is_stopping) promise_to_stay();
+                if (next->is_member(peers.self.id) && (!shared.is_stopping || defers_stop()))
+                    promise_to_stay();
                 return next;
             }
         }
@@ -478,10 +486,10 @@ private:
     std::map<crdt::replica_id, message> early_; ///< of generations that the link has yet to read
     time_point next_pulse_ = at_once, next_search_ = at_once, next_input_write_ = at_once;
     time_point standby_since_ = at_once, promised_until_ = at_once;
-    time_point input_deadline_ = never; ///< a stop waits no longer to add its inputs
-    time_point give_up_ = never;        ///< the end of the wait for a last epoch
-    duration restore_timeout_{0};       ///< the head's timeout when the restore began
-    bool has_dropped_work_ = false;     ///< its generation was replaced after stop(), uncommitted
+    time_point stop_deadline_ = never; ///< a stop waits no longer to add inputs or to be planned
+    time_point give_up_ = never;       ///< the end of the wait for a last epoch
+    duration restore_timeout_{0};      ///< the head's timeout when the restore began
+    bool has_dropped_work_ = false;    ///< its generation was replaced after stop(), uncommitted
 };
 
 } // namespace joinery::stream::detail::checkpointing

@@ -76,6 +76,12 @@ public:
         for (const object_name& each : lost_) skip(fetch_->groups_in(each));
     }
     std::optional<checkpoint_part> poll() { return fetch_ ? fetch_->poll() : std::nullopt; }
+    /// Takes these groups out of the catch-up.
+    void skip(const group_set& groups) {
+        if (groups.empty() || !fetch_) return;
+        skipped_.insert(groups.begin(), groups.end());
+        fetch_->remove(groups, io_);
+    }
 
     // The store
     void on_head() {
@@ -86,8 +92,9 @@ public:
                 io_.cancel(each);
         }
         if (!fetch_ || fetch_->is_complete()) return;
-        checkpoint_ = head_.latest();
-        skip(fetch_->relocate(io_));
+        const manifest former = std::exchange(checkpoint_, head_.latest());
+        skip(fetch_->relocate(former, io_));
+        for (const object_name& each : lost_) skip(fetch_->groups_in(each));
     }
     bool awaits(const request& done) const { return io_.awaits(done); }
     void answered(request done) {
@@ -99,6 +106,10 @@ public:
     }
     /// Leaves so many of the worker's connections to others.
     void advance(std::size_t reserved) {
+        if (!head_.is_member(transport_.self.id)) { // otherwise its member resolves these
+            context_.resolve("store_slow");
+            if (io_.is_idle()) context_.resolve("transfer_failed");
+        }
         // Lost objects are read in turns, since an operator may put them back.
         if (!lost_.empty() && io_.is_idle())
             io_.get(lost_.front(), head_.latest().objects.at(lost_.front()));
@@ -111,11 +122,6 @@ private:
         std::uint64_t from = 0, to = 0;
     };
 
-    void skip(const group_set& groups) {
-        if (groups.empty() || !fetch_) return;
-        skipped_.insert(groups.begin(), groups.end());
-        fetch_->remove(groups, io_);
-    }
     /// The owners still have the state, so they can repair it.
     void on_lost(const object_name& name) {
         lost_.push_back(name);

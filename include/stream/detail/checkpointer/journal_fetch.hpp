@@ -63,10 +63,11 @@ public:
     }
     /// Finds the bytes of objects that the share has dropped. Returns the groups that it has lost
     /// bytes of, which must be removed.
-    group_set relocate(object_io& io) {
+    group_set relocate(const manifest& former, object_io& io) {
         std::vector<piece> moved;
         for (auto& [name, pieces] : pieces_)
-            if (!share_.objects.contains(name))
+            if (!share_.objects.contains(name) ||
+                share_.objects.at(name) != former.objects.at(name))
                 for (const piece& each : std::exchange(pieces, {})) moved.push_back(each);
         cancel_unneeded(io);
         group_set trimmed;

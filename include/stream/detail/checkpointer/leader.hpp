@@ -35,7 +35,7 @@ public:
         assert(head_.index_of(peers.self.id) == 0);
         if (!has_taken_new_inputs()) inputs_due_ = entered_;
         if (const auto timeout = shared.options.warm_up_timeout)
-            planner_.emplace(shared, peers, head_, *timeout);
+            planner_.emplace(shared, peers, link, *timeout);
     }
 
     commit_pause pause;
@@ -201,7 +201,8 @@ private:
     }
     time_point regular_epoch_due(bool is_last_due) const {
         if (wanted_ >= open_.epoch()) return gate_.hold_until();
-        if (!is_last_due || !gate_.has_damage()) return next_deadline();
+        const bool is_awaited = is_last_due || (planner_ && planner_->has_plan());
+        if (!is_awaited || !gate_.has_damage()) return next_deadline();
         return (std::min)(next_deadline(), began_ + context_.read_period()); // it repairs
     }
     void begin_if_due(epoch_kind wanted) {

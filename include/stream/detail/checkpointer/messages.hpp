@@ -199,14 +199,17 @@ struct call {
     /// That of the roll call, or the head's sequence. A plan has the generation's token here, and
     /// progress the plan's name.
     std::uint64_t number = 0;
-    /// A question has the caller's capabilities here, a reply the ms on standby, and progress the
-    /// percent.
+    /// A question has the caller's capabilities here, a reply the ms on standby, a plan the
+    /// sequence of its head, and progress the percent.
     std::uint64_t value = 0;
     std::optional<worker_state> state = {}; ///< the extension of a reply
     rescale_plan plan = {};
     object_name object = {};
 
     bool is_reply() const { return what == kind::ready || what == kind::not_ready; }
+    bool is_of_warm_up() const {
+        return what == kind::plan || what == kind::progress || what == kind::lost_object;
+    }
     void write(wire::writer& w) const {
         put_all(w, what, number, value);
         if (what == kind::plan) put_all(w, plan);

@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -38,7 +39,8 @@ public:
 
     /// `held` objects that wait elsewhere count as open.
     bool has_room(std::size_t held = 0) const {
-        return open_.size() + held < (context_.options.has_journals ? 2 * max_open : max_open);
+        return open_.size() + cancelled_.size() + held <
+               (context_.options.has_journals ? 2 * max_open : max_open);
     }
     bool is_idle() const { return open_.empty(); }
 
@@ -50,12 +52,17 @@ public:
             open_, [&](const auto& each) { return context_.head_reads < each.second.after_read; });
     }
     bool awaits(const request& done) const {
-        const auto found = open_.find(done.key);
-        return done.generation == generation_ && found != open_.end() && found->second.is_sent;
+        return done.generation == generation_ &&
+               (is_sent(done.key) || cancelled_.contains(done.key));
     }
 
     void get(const object_name& name, const object_info& info) { add(name, info, std::nullopt); }
-    void cancel(const object_name& name) { open_.erase(context_.keys.of_object(name)); }
+    /// A read that is under way takes up room until it is answered.
+    void cancel(const object_name& name) {
+        const std::string key = context_.keys.of_object(name);
+        if (is_sent(key)) cancelled_.insert(key);
+        open_.erase(key);
+    }
     object_info put(const object_name& name, std::string value) {
         const object_info info = object_info::of(value);
         add(name, info, std::move(value));
@@ -85,6 +92,7 @@ public:
     std::optional<fetched> answered(request done) {
         const auto found = open_.find(done.key);
         assert(awaits(done));
+        if (cancelled_.extract(done.key)) return std::nullopt;
         transfer& entry = found->second;
         const bool is_put = done.what == request::kind::put;
         entry.is_sent = false;
@@ -138,6 +146,9 @@ private:
             return failures >= max_failures;
         }
     };
+    bool is_sent(const std::string& key) const {
+        return open_.contains(key) && open_.at(key).is_sent;
+    }
     fetched finish(std::map<std::string, transfer>::iterator ended,
                    std::optional<std::string> value, std::string fault) {
         const object_name name = ended->second.name;
@@ -153,6 +164,7 @@ private:
     std::uint64_t generation_;
     std::int64_t timeout_factor_; ///< of a new transfer
     std::map<std::string, transfer> open_;
+    std::multiset<std::string> cancelled_; ///< keys
     std::optional<time_point> failing_since_;
 };
 

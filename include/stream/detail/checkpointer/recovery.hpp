@@ -144,11 +144,12 @@ private:
         return link_.unchanged_for() > options.head_timeout ? "the head has stood still" : "";
     }
 
-    /// The standbys that can join without a long restore; nothing if any may join. A recovery
-    /// invites nobody, unless recoveries have kept a worker out for a whole warm-up.
+    /// The standbys that may join; nothing if there is no restriction. A recovery invites only the
+    /// successors of leavers, unless recoveries have kept a worker out for a whole warm-up.
     std::optional<std::set<crdt::replica_id>> invited(const rescale_plan* planned) const {
-        if (head_.awaits_rescale())
-            return planned != nullptr ? std::optional(planned->joiners) : std::nullopt;
+        if (planned != nullptr && (head_.awaits_rescale() || !planned->leavers.empty()))
+            return planned->joiners;
+        if (head_.awaits_rescale()) return std::nullopt;
         const auto& timeout = context_.options.warm_up_timeout;
         if (!timeout || call_->has_joiner(*timeout)) return std::nullopt;
         return std::set<crdt::replica_id>();

@@ -19,42 +19,45 @@ namespace joinery::stream::detail::checkpointing {
 /// holds the rescale back until the planned ones are warm.
 ///
 /// Invariant  a plan changes only when it loses a worker, since each change wastes loaded copies.
-///            No change moves the deadline.
+///            Only the first leaver moves the deadline, so none waits for more than the timeout.
 class rescale_planner {
 public:
-    rescale_planner(context& shared, transport& peers, const head& current, duration timeout)
-        : context_(shared), transport_(peers), head_(current), timeout_(timeout) {}
+    rescale_planner(context& shared, transport& peers, const head_link& link, duration timeout)
+        : context_(shared), transport_(peers), link_(link), timeout_(timeout) {}
 
+    bool has_plan() const { return plan_.has_value(); }
     bool is_due() const { return plan_ && is_due_; }
 
-    void on_leaver(std::uint32_t index) { leavers_.insert(index); }
+    void on_leaver(std::uint32_t index) {
+        if (leavers_.empty()) began_ = context_.now;
+        leavers_.insert(index);
+    }
     void on_progress(crdt::replica_id from, const call& reply) {
-        const auto found = cold_.find(from);
-        if (!plan_ || reply.number != plan_->name_in(head_) || found == cold_.end()) return;
+        if (!plan_ || reply.number != plan_->name_in(head_) || !members_.contains(from)) return;
         if (reply.value >= rescale_plan::warm)
-            cold_.erase(found);
+            cold_.erase(from);
         else
-            found->second = static_cast<std::uint32_t>(reply.value);
+            cold_[from] = static_cast<std::uint32_t>(reply.value);
     }
     /// Until the last epoch begins.
     void update(const std::optional<roll_call>& standbys, bool wants_rescale) {
-        review(standbys);
-        const auto is_gone = [&](crdt::replica_id id) { return !eligible_.contains(id); };
-        if (plan_ && (plan_->leavers != leavers_ || std::ranges::any_of(plan_->joiners, is_gone)))
-            plan_.reset();
+        if (standbys) review(*standbys);
+        forget_absent_standbys();
+        if (plan_ && is_outdated(*plan_)) plan_.reset();
         if (!plan_ && (!standbys || standbys->is_over())) {
             if (wants_rescale)
                 make_plan();
             else
-                deadline_ = never;
+                began_ = never;
         }
         std::erase_if(cold_, [&](const auto& each) { return !transport_.may_warm_up(each.first); });
-        if (plan_ && !is_due_) is_due_ = ends_wait(*plan_);
+        if (plan_ && !is_due_) is_due_ = ends_wait();
     }
     void announce() {
         if (!plan_ || context_.now < next_call_) return;
         next_call_ = context_.now + context_.options.roll_call / 2;
-        call content{.what = call::kind::plan, .number = head_.token(), .plan = *plan_};
+        call content{
+            .what = call::kind::plan, .number = head_.token(), .value = sequence_, .plan = *plan_};
         for (const auto& each : cold_)
             if (content.plan.cold.size() < max_listed) content.plan.cold.insert(each);
         transport_.send(transport_.self.id, content);
@@ -65,38 +68,48 @@ private:
     /// So that a plan fits a datagram.
     static constexpr std::size_t max_joiners = 32, max_listed = 8;
 
-    /// A standby may miss a roll call or two without losing its place in the plan.
-    void review(const std::optional<roll_call>& standbys) {
-        if (standbys)
-            for (const auto& [id, reply] : standbys->replies())
-                if (standbys->is_eligible(reply)) eligible_[id] = context_.now;
+    void review(const roll_call& standbys) {
+        for (const auto& [id, reply] : standbys.replies()) {
+            if (standbys.is_eligible(reply)) eligible_[id] = link_.clock();
+            if (reply.is_stopping()) eligible_.erase(id);
+        }
+    }
+    /// A standby keeps its place through a few roll calls, and through an outage of the store.
+    void forget_absent_standbys() {
         std::erase_if(eligible_, [&](const auto& each) {
             return !transport_.live.contains(each.first) ||
-                   context_.now - each.second > 6 * context_.options.roll_call;
+                   link_.clock() - each.second > 10 * context_.options.roll_call;
         });
+    }
+    bool is_outdated(const rescale_plan& next) const {
+        const auto is_gone = [&](crdt::replica_id id) { return !eligible_.contains(id); };
+        return next.leavers != leavers_ || std::ranges::any_of(next.joiners, is_gone);
     }
     void make_plan() {
         rescale_plan next{.number = ++plans_, .leavers = leavers_};
         for (const auto& each : eligible_)
             if (next.joiners.size() < max_joiners) next.joiners.insert(each.first);
         if (next.leavers.empty() && next.joiners.empty() && !head_.has_new_input()) return;
+        const auto ids = next.members_after(head_);
+        members_ = {ids.begin(), ids.end()};
         cold_.clear();
-        for (const crdt::replica_id id : next.members_after(head_)) cold_[id] = 0;
+        for (const crdt::replica_id id : members_) cold_[id] = 0;
         plan_ = std::move(next);
-        deadline_ = (std::min)(deadline_, context_.now + timeout_);
+        sequence_ = head_.sequence;
+        began_ = (std::min)(began_, context_.now);
         next_call_ = at_once;
         is_due_ = false;
     }
-    bool ends_wait(const rescale_plan& next) {
-        if (next.members_after(head_).size() < context_.options.min_members) return true;
+    bool ends_wait() {
+        if (members_.size() < context_.options.min_members) return true;
+        const duration time = context_.now - began_;
         if (cold_.empty()) {
-            const duration time = context_.now - (deadline_ - timeout_);
             context_.log(false, "warm_up",
                          "all planned members are warm after " + std::to_string(ms_of(time)) +
                              " ms");
             return true;
         }
-        if (context_.now < deadline_) return false;
+        if (time < timeout_) return false;
         context_.log(true, "warm_up_timeout",
                      "the rescale begins before the warm-up of " +
                          progress_text(transport_, cold_) +
@@ -106,15 +119,18 @@ private:
 
     context& context_;
     transport& transport_;
-    const head& head_;
+    const head_link& link_;
+    const head& head_ = link_.current();
     duration timeout_;
     std::set<std::uint32_t> leavers_;
-    std::map<crdt::replica_id, time_point> eligible_; ///< standbys, and when they last were
+    std::map<crdt::replica_id, duration> eligible_; ///< standbys, and when they last were
 
     std::uint64_t plans_ = 0;
     std::optional<rescale_plan> plan_;
+    std::uint64_t sequence_ = 0; ///< of the head that it was made for
+    std::set<crdt::replica_id> members_;
     warm_up_progress cold_;
-    time_point deadline_ = never, next_call_ = at_once;
+    time_point began_ = never, next_call_ = at_once;
     bool is_due_ = false;
 };
 

@@ -60,7 +60,7 @@ public:
 
     void send(id to, call content) {
         if (to == self.id) return calls.push_back({to, std::move(content)});
-        if (content.what >= call::kind::plan && !may_warm_up(to)) return;
+        if (content.is_of_warm_up() && !may_warm_up(to)) return;
         if (content.what == call::kind::question) content.value = capability::all;
         if (outbox_.size() < max_queued + 2 * live.size()) outbox_.emplace_back(to, content);
     }

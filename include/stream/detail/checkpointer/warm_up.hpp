@@ -33,10 +33,16 @@ public:
     /// A program that has never polled would never get warm, so nobody waits for it.
     bool has_polled() const { return has_polled_; }
     const rescale_plan* next_plan() const { return plan_.get(); }
+    bool is_kept_by_plan() const {
+        return reader && planned_members_.size() >= context_.options.min_members &&
+               std::ranges::count(planned_members_, transport_.self.id) != 0;
+    }
     /// While this holds, a rollout must not stop an old worker for this one.
     bool awaits_admission() const { return context_.now < admission_deadline_; }
     /// Whether the head must be read at the usual rate.
-    bool needs_heads() const { return !planned_.empty() || (reader && reader->awaits_head()); }
+    bool needs_heads() const {
+        return !planned_groups_.empty() || (reader && reader->awaits_head());
+    }
     /// Whether the leader must tell all workers of the head that it has written.
     bool should_announce(const head& former) const {
         if (!reader || head_.epoch == former.epoch) return false;
@@ -45,13 +51,14 @@ public:
     void describe(checkpointer_status& into) const {
         plan_.describe(into);
         if (!reader) return;
-        into.copied_groups = static_cast<std::uint32_t>(followed_.size());
-        for (const std::uint32_t group : followed_) into.copy_lag_bytes += reader->lag_of(group);
+        into.copied_groups = static_cast<std::uint32_t>(followed_groups_.size());
+        for (const std::uint32_t group : followed_groups_)
+            into.copy_lag_bytes += reader->lag_of(group);
     }
 
     void on_head(const head& former, std::uint64_t known_epoch) {
-        if (!context_.options.warm_up_timeout || !head_.has_journals()) return;
-        const bool is_new = head_.generation != former.generation;
+        if (!context_.options.warm_up_timeout || !head_.has_journals()) return reader.reset();
+        const bool is_new = !reader || head_.generation != former.generation;
         if (!reader) admission_deadline_ = context_.now + *context_.options.warm_up_timeout;
         if (head_.is_member(transport_.self.id)) admission_deadline_ = at_once;
         if (is_new) enter_generation(former, known_epoch);
@@ -62,12 +69,12 @@ public:
     void on_plan(crdt::replica_id from, const call& received) {
         if (!plan_.on_call(from, received)) return;
         adopt_plan();
+        if (!planned_groups_.empty()) is_due_ = true;
         transport_.send(from, {call::kind::progress, received.plan.name_in(head_), percent()});
     }
     void advance(std::size_t reserved_connections) {
         if (!reader) return;
         if (plan_.get() == nullptr) adopt_plan();
-        if (!head_.is_member(transport_.self.id)) context_.resolve("store_slow");
         reader->advance(reserved_connections);
     }
 
@@ -86,8 +93,8 @@ public:
         if (!needs_catch_up()) return std::nullopt;
         is_due_ = false;
         began_ = context_.now;
-        followed_ = wanted_groups();
-        return reader->begin(followed_, lineage_.of(head_.generation));
+        followed_groups_ = wanted_groups();
+        return reader->begin(followed_groups_, lineage_.of(head_.generation));
     }
 
 private:
@@ -95,59 +102,71 @@ private:
     static constexpr std::chrono::seconds settling_time{30};
     /// A restore that follows a catch-up takes about as long as that did.
     static constexpr std::chrono::seconds quick_catch_up{1};
+    /// So that the leader finds all warm at once, although single catch-ups are slow.
+    static constexpr std::chrono::seconds stays_warm{5};
 
     void enter_generation(const head& former, std::uint64_t known_epoch) {
-        held_.merge(groups_of(former, transport_.self.id));
-        if (!lineage_.on_generation(former, known_epoch, head_)) held_.clear();
+        held_groups_.merge(groups_of(former, transport_.self.id));
+        if (!lineage_.on_generation(former, known_epoch, head_)) held_groups_.clear();
         reader.emplace(context_, transport_, head_);
         settled_ = context_.now + settling_time;
         planned_members_.clear();
-        followed_.clear();
+        followed_groups_.clear();
         began_.reset();
     }
     void adopt_plan() {
         const std::vector<crdt::replica_id> members = plan_.members();
-        if (std::exchange(planned_members_, members) != members && reader) predict();
+        if (std::exchange(planned_members_, members) == members || !reader) return;
+        predict();
+        if (planned_groups_.empty()) return;
+        // A first load of other groups must not hold the plan up.
+        group_set postponed;
+        for (const std::uint32_t group : followed_groups_)
+            if (!planned_groups_.contains(group) && !held_groups_.contains(group))
+                postponed.insert(group);
+        for (const std::uint32_t group : postponed) followed_groups_.erase(group);
+        reader->skip(postponed);
     }
     void predict() {
         const crdt::replica_id self = transport_.self.id;
-        planned_ = groups_gained(head_, planned_members_, self);
-        is_warm_ = planned_.empty();
+        planned_groups_ = groups_gained(head_, planned_members_, self);
+        warm_until_ = planned_groups_.empty() ? never : at_once;
         is_due_ = true;
-        failover_.clear();
+        failover_groups_.clear();
         if (!context_.options.has_failover_copies) return;
         for (std::uint32_t lost = 0; lost < head_.members.size(); ++lost) {
             const rescale_plan loss{.leavers = {lost}};
-            failover_.merge(groups_gained(head_, loss.members_after(head_), self));
+            failover_groups_.merge(groups_gained(head_, loss.members_after(head_), self));
         }
     }
 
     /// A worker on standby keeps what it has until a plan says what it needs.
     bool needs_catch_up() const {
-        return is_due_ && (head_.is_member(transport_.self.id) || !planned_.empty());
+        return is_due_ && (head_.is_member(transport_.self.id) || !planned_groups_.empty());
     }
     group_set wanted_groups() const {
         const bool is_settled = planned_members_.empty() && context_.now >= settled_;
-        group_set groups = planned_;
-        for (const std::uint32_t group : failover_)
-            if (is_settled || held_.contains(group)) groups.insert(group);
+        group_set groups = planned_groups_;
+        for (const std::uint32_t group : failover_groups_)
+            if (is_settled || held_groups_.contains(group)) groups.insert(group);
         return groups;
     }
     void finish_catch_up(const follower& done, duration time) {
-        held_ = followed_;
+        held_groups_ = followed_groups_;
         const auto is_current = [&](std::uint32_t group) {
             return done.has_caught_up(group) || done.lag_of(group) == 0;
         };
-        if (is_warm_ || !std::ranges::all_of(planned_, is_current)) return;
-        is_warm_ = time < quick_catch_up + 2 * link_.latency();
-        if (!is_warm_) is_due_ = true;
+        if (time < quick_catch_up + 2 * link_.latency() &&
+            std::ranges::all_of(planned_groups_, is_current))
+            warm_until_ = (std::max)(warm_until_, context_.now + stays_warm);
     }
     /// Reading a byte and playing it count alike. Only a warm worker has 100.
     std::uint32_t percent() const {
-        if (is_warm_ || !has_polled_ || !reader) return rescale_plan::warm;
+        if (context_.is_stopping) return 0; // the leader has yet to plan without it
+        if (context_.now < warm_until_ || !has_polled_ || !reader) return rescale_plan::warm;
         double total = 1, lag = 0;
         for (const auto& [group, journal] : head_.latest().journals) {
-            if (!planned_.contains(group)) continue;
+            if (!planned_groups_.contains(group)) continue;
             total += static_cast<double>(journal.size());
             lag += static_cast<double>(reader->lag_of(group)) -
                    static_cast<double>(reader->staged_bytes_of(group)) / 2;
@@ -163,14 +182,14 @@ private:
     announced_plan plan_{context_, transport_, head_};
     time_point admission_deadline_ = at_once;
     bool has_polled_ = false;
-    group_set held_; ///< the state has loaded these
+    group_set held_groups_; ///< the state has loaded these
 
     // The present generation
-    time_point settled_ = never;
+    time_point settled_ = never, warm_until_ = never;
     std::vector<crdt::replica_id> planned_members_;
-    group_set planned_, failover_, followed_;
+    group_set planned_groups_, failover_groups_, followed_groups_;
     std::optional<time_point> began_; ///< of the open catch-up
-    bool is_due_ = false, is_warm_ = true;
+    bool is_due_ = false;
 };
 
 } // namespace joinery::stream::detail::checkpointing

@@ -29,12 +29,13 @@ public:
         auto found = groups_.extract(id);
         return found ? std::move(found.mapped()) : std::make_unique<group_state>(store_, id);
     }
-    /// Drops all copies that are not of this lineage; for 0, all.
+    /// Drops all copies that are not of this lineage.
     void retain(std::uint64_t lineage) {
         for (const auto& [id, group] : groups_)
             if (!group->has_lineage(lineage)) unwanted_.insert(id);
         while (!unwanted_.empty()) drop_next();
     }
+    void clear() { retain(0); }
 
     /// Returns what the copies lack.
     checkpointing::journal_offsets begin_catch_up(const checkpointing::catch_up& target) {
@@ -54,17 +55,17 @@ public:
         missing_.clear();
         playing_.reset();
     }
-    /// Precondition: work() has returned false.
+    /// Precondition: work() has returned 0.
     void stage(const checkpoint_part& part) {
         if (!missing_.contains(part.group)) return;
         groups_.at(part.group)->stage(part);
         playing_ = part.group;
     }
-    /// Drops one group, or plays one run. Returns false if there is nothing to do.
-    bool work(std::size_t run_bytes) {
-        if (unwanted_.empty()) return playing_ && groups_.at(*playing_)->play(run_bytes);
+    /// Plays one run, or drops one group, which counts as a whole run. Returns the bytes.
+    std::size_t work(std::size_t run_bytes) {
+        if (unwanted_.empty()) return playing_ ? groups_.at(*playing_)->play(run_bytes) : 0;
         drop_next();
-        return true;
+        return run_bytes;
     }
 
 private:

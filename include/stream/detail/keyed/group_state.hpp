@@ -161,13 +161,14 @@ public:
         store_.stage(id_, part.offset - staged_from_, text_of(part.bytes));
         staged_bytes_ += part.bytes.size();
     }
-    /// Plays the next run, once all parts are staged. Returns whether it did.
-    bool play(std::size_t run_bytes) {
-        if (is_loaded() || staged_from_ + staged_bytes_ != journal_.end) return false;
-        played_ += play_run(store_, id_, played_ - staged_from_, staged_bytes_, run_bytes,
-                            stored_live_bytes_);
+    /// Plays the next run, once all parts are staged. Returns its size, or 0 if there is none.
+    std::size_t play(std::size_t run_bytes) {
+        if (is_loaded() || staged_from_ + staged_bytes_ != journal_.end) return 0;
+        const std::size_t size = play_run(store_, id_, played_ - staged_from_, staged_bytes_,
+                                          run_bytes, stored_live_bytes_);
+        played_ += size;
         finish_if_played();
-        return true;
+        return size;
     }
 
 private:

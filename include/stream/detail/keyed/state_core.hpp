@@ -12,6 +12,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <stdexcept>
 #include <string>
 #include <utility>
@@ -134,23 +135,21 @@ public:
         group_state& loading = group(part.group);
         guarded([&] {
             loading.stage(part);
-            while (loading.play(run_bytes())) {}
+            while (loading.play(run_bytes()) != 0) {}
         });
         if (loading.is_loaded()) --unloaded_;
         finish_restore_if_loaded();
     }
-    /// Does one piece of work on the copies. Returns false if there is none.
+    /// Does one large step on the copies, or some small ones. Returns false if there is none.
     bool follow(checkpointing::copy_source& source) {
         is_following_ = true;
         if (phase_ == phase::failed) copies_.cancel_catch_up();
-        if (guarded([&] { return copies_.work(run_bytes()); })) return true;
-        const auto event = source.poll_copy();
-        if (!event) return false;
-        if (const auto* part = std::get_if<checkpoint_part>(&*event))
-            guarded([&] { copies_.stage(*part); });
-        else
-            begin_catch_up(std::get<checkpointing::catch_up>(*event), source);
-        return true;
+        std::size_t cost = 0;
+        while (const auto bytes = follow_step(source)) {
+            cost += step_overhead + *bytes;
+            if (cost > run_bytes() / 16) break;
+        }
+        return cost != 0;
     }
 
     std::map<std::uint32_t, checkpoint_append> seal(std::uint64_t epoch) {
@@ -204,6 +203,7 @@ private:
     enum class phase : std::uint8_t { empty, loading, running, failed };
     static constexpr std::uint64_t max_uncommitted = 100;
     static constexpr std::size_t max_member_run = std::size_t{4} << 20U;
+    static constexpr std::size_t step_overhead = 4096; ///< as if it were bytes
 
     /// How much of a journal is sorted at a time. A member's records wait meanwhile.
     std::size_t run_bytes() const {
@@ -220,8 +220,21 @@ private:
         copies_.cancel_catch_up();
         for (auto& each : by_id_)
             if (each) copies_.add(std::move(each));
-        if (phase_ == phase::failed) copies_.retain(0);
+        if (phase_ == phase::failed) copies_.clear();
         phase_ = phase::empty;
+    }
+    /// Returns the bytes that it has handled; nothing if there was no work.
+    std::optional<std::size_t> follow_step(checkpointing::copy_source& source) {
+        if (const std::size_t bytes = guarded([&] { return copies_.work(run_bytes()); }))
+            return bytes;
+        const auto event = source.poll_copy();
+        if (!event) return std::nullopt;
+        if (const auto* part = std::get_if<checkpoint_part>(&*event)) {
+            guarded([&] { copies_.stage(*part); });
+            return part->bytes.size();
+        }
+        begin_catch_up(std::get<checkpointing::catch_up>(*event), source);
+        return 0;
     }
     void begin_catch_up(const checkpointing::catch_up& target, checkpointing::copy_source& source) {
         const auto is_owned = [&](const auto& each) { return has(each.first); };
