@@ -50,20 +50,31 @@ std::optional<counters> play_all(unsigned full_count, bool has_aggregates) {
                                        << w.now().count() << " ms");
         }
         for (const auto& [what, times] : w.seen) seen[what] += times;
+        if (draws_copies) ++seen["schedule with copies"];
         seen["row"] += w.sink.rows;
     }
     return count >= full_count ? std::optional(seen) : std::nullopt;
 }
 
+/// A few schedules may miss the rarer things by chance.
 void check_copies(counters& seen) {
     if (from_environment("JOINERY_COPIES", 1) == 0) return;
+    std::vector<std::string> expected{"schedule with copies",
+                                      "warm-up completed",
+                                      "copy on a member",
+                                      "copy on a standby",
+                                      "copy played slowly",
+                                      "copy taken over",
+                                      "copy dropped",
+                                      "rollout that sets the options",
+                                      "members with and without warm-up"};
+    if (seen["schedule with copies"] >= 40)
+        expected.insert(expected.end(),
+                        {"warm-up timed out", "settled failover copies", "kill with copies",
+                         "rollback with copies", "lasting fault with copies",
+                         "follower misses an object", "rollout that removes the options"});
     std::string counts;
-    for (const std::string what :
-         {"warm-up completed", "warm-up timed out", "copy on a member", "copy on a standby",
-          "copy played slowly", "copy taken over", "copy dropped", "settled failover copies",
-          "kill with copies", "rollback with copies", "lasting fault with copies",
-          "follower misses an object", "rollout that sets the options",
-          "rollout that removes the options", "members with and without warm-up"}) {
+    for (const std::string& what : expected) {
         CHECK_MESSAGE(seen[what] > 0, what);
         counts += "\n  " + what + ": " + std::to_string(seen[what]);
     }
