@@ -7,6 +7,7 @@
 #include "keyed_state/long_runs.hpp"
 #include "keyed_state/pending.hpp"
 #include "keyed_state/timed.hpp"
+#include "keyed_state/warm_up/rows.hpp"
 
 #include <rocksdb/version.h>
 
@@ -22,6 +23,8 @@ int main(int argc, char** argv) try {
     pending_rows(table);
     table.section({incremental_row, changelog_row, duration_row}, flink_rows);
     table.section({resident_row, kill_row, join_row, whole_resident_row}, large_rows);
+    warm_up::folder_rows(table);
+    warm_up::s3_rows(table, warm_up::on_s3);
     keep_memory();
     timed_rows(table);
     long_run_rows(table);

@@ -18,6 +18,7 @@
 
 namespace joinery::bench::consumers {
 
+using replicas::now;
 using replicas::require;
 
 #ifdef KAFKA_TOOL
@@ -25,8 +26,6 @@ inline constexpr const char* kafka_tool = KAFKA_TOOL;
 #else
 inline constexpr const char* kafka_tool = "joinery_bench_kafka_tool";
 #endif
-
-inline double now() { return static_cast<double>(replicas::ns_of()) / 1e9; }
 
 inline double cpu_seconds_of(pid_t process) {
     clockid_t clock{};
@@ -62,7 +61,8 @@ public:
                      "_JAVA_OPTIONS=-XX:TieredStopAtLevel=4 -XX:-UseDynamicNumberOfCompilerThreads",
                      kafka_tool, "broker"});
         address_ = tool_[0].line();
-        java_ = child_of(child_of(::getpid()));
+        tool_id_ = child_of(::getpid());
+        java_ = child_of(tool_id_);
     }
     ~broker() {
         ::shutdown(tool_[0].handle(), SHUT_WR); // it then removes its folder
@@ -73,6 +73,15 @@ public:
     /// Without its compiler's, which would fall on the side that runs first.
     double cpu_seconds() const {
         return cpu_seconds_of(java_) - thread_seconds_of(java_, jvm_compiler);
+    }
+
+    /// For a setting, as NAME=VALUE, that Kafka cannot change while it runs.
+    void restart_with(const std::string& setting) {
+        const std::string folder = "/proc/" + std::to_string(java_) + "/cwd";
+        std::ofstream(folder + "/server.properties", std::ios::app) << setting << '\n';
+        tool_[0].send("kill\nstart\n");
+        address_ = tool_[0].line();
+        java_ = child_of(tool_id_);
     }
 
     void make_topic(const std::string& name, std::int32_t partitions) const {
@@ -96,7 +105,7 @@ private:
 
     replicas::processes tool_;
     std::string address_;
-    pid_t java_ = 0;
+    pid_t tool_id_ = 0, java_ = 0;
     int names_ = 0;
 };
 

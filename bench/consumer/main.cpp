@@ -3,6 +3,7 @@
 // ../README.md.
 #include "../rows.hpp"
 #include "features.hpp"
+#include "gaps.hpp"
 #include "runs.hpp"
 
 #include <algorithm>
@@ -40,6 +41,8 @@ const metric cpu_rate{"records a CPU second", "k", better::more};
 const metric memory{"peak memory", "MB"};
 const metric delay{"p99 to visible output", "s"};
 const metric recovery{"kill to output", "s"};
+const metric rollout_gap{"gap in a rolling update", "s"};
+const metric kill_gap{"gap after a kill", "s"};
 
 /// A figure of each turn.
 struct figures {
@@ -185,6 +188,20 @@ void recovery_rows(rows& table, testbed& bed, const std::string& name) {
     compare(table, name, recovery, {{our_time / 2}, {their_time / 2}}, aim{1, 0.3});
 }
 
+void gap_rows(rows& table, const std::string& name) {
+    broker server;
+    // By default, a dead worker's transaction stays open for up to 10 s beyond its timeout.
+    server.restart_with("transaction.abort.timed.out.transaction.cleanup.interval.ms=500");
+    const auto add_rows = [&](const metric& by, disruption kind) {
+        if (!table.wanted(by.row(name))) return;
+        const double our_gap = measure_gap(server, our_deployment, kind);
+        const double their_gap = measure_gap(server, their_deployment, kind);
+        compare(table, name, by, {{our_gap}, {their_gap}}, std::nullopt);
+    };
+    add_rows(rollout_gap, disruption::rolling_update);
+    add_rows(kill_gap, disruption::kills);
+}
+
 const backlog backlogs[] = {
     {"a backlog in memory", narrow, 1'000'000, 16'000'000, 5'000'000, {4, 8}},
     {"a backlog on RocksDB", large, 10'500'000, 14'000'000, 14'000'000, {1.2, 3}},
@@ -223,6 +240,13 @@ void all_rows(rows& table) {
     const std::string million_keys = "a million keys";
     table.section({recovery.row(million_keys)}, with_broker(recovery_rows, million_keys));
     feature_rows(table, bed ? &bed->server : nullptr, narrow);
+
+    const std::string copies = "failover copies";
+    table.section({rollout_gap.row(copies), kill_gap.row(copies)}, [&](rows& into) {
+        if (!bed) return;
+        bed.reset(); // these rows have a broker of their own
+        gap_rows(into, copies);
+    });
 }
 
 } // namespace

@@ -71,6 +71,16 @@ public:
         }
         return latest;
     }
+    /// For each partition, when its rows were seen.
+    std::vector<std::vector<double>> times() const {
+        const std::lock_guard held(guard_);
+        std::vector<std::vector<double>> all;
+        for (const std::vector<sighting>& partition : rows_) {
+            all.emplace_back();
+            for (const sighting& each : partition) all.back().push_back(each.time);
+        }
+        return all;
+    }
     /// Calls f(serial, time) for each row.
     void for_each(auto f) const {
         const std::lock_guard held(guard_);

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 // Our side of job.hpp. It does what streams/Counts.java does, and may also keep job-wide
-// windows with 2 or 4 fields, or answer queries.
+// windows with 2 or 4 fields, or answer queries. As a pod it serves gaps.hpp.
 //
 //   worker BROKER INPUT JOB memory|rocksdb key|serial INTERVAL_MS
-//          FOLDER NAME ADDRESS SEED MIN_MEMBERS 0|2|4 WINDOW_MS
+//          FOLDER NAME ADDRESS SEED MIN_MEMBERS 0|2|4 WINDOW_MS [pod]
+#include "../deployment/pod.hpp"
 #include "format.hpp"
 #include "query_load.hpp"
 #include "totals.hpp"
@@ -72,16 +73,18 @@ auto row_sender(const std::string& job, bool changes_keys) {
 }
 
 template <class Totals>
-[[noreturn]] void work(const std::vector<std::string>& words) {
+void work(const std::vector<std::string>& words) {
     constexpr bool has_windows = !std::same_as<Totals, std::monostate>;
     const std::string &broker = words[1], &input = words[2], &job = words[3], &name = words[8];
     const std::chrono::milliseconds interval(std::stoi(words[6]));
     const std::filesystem::path folder = words[7];
-    extras::host host({.name = name,
-                       .listen = words[9],
-                       .seeds = {words[10]},
-                       .data = folder,
-                       .takes_signals = false});
+    const bool is_pod = words.back() == "pod";
+    const extras::host_settings settings{.name = name,
+                                         .listen = words[9],
+                                         .seeds = {words[10]},
+                                         .data = folder,
+                                         .takes_signals = false};
+    extras::host host(is_pod ? deployments::for_pod(settings) : settings);
     stream::keyed_state state(
         words[4] == "rocksdb" ? extras::rocksdb_state(folder / (name + "-state")) : nullptr);
     const auto table = state.table<std::string, totals>(1);
@@ -118,8 +121,12 @@ template <class Totals>
                            const std::int64_t start_ms = start.time_since_epoch().count();
                            output.emit(group, {window_row(start_ms, all), window_mark, {}});
                        });
+    const stream::checkpointer_options options{
+        .job = job, .interval = interval, .min_members = std::stoul(words[11])};
     loop.start([&] { return extras::sqlite((folder / "checkpoints.db").string()); },
-               {.job = job, .interval = interval, .min_members = std::stoul(words[11])});
+               is_pod ? deployments::with_warm_up(options) : options);
+    if (is_pod) return deployments::run_pod(host, state, loop);
+
     const auto query = [&, partitions = source.partitions()](const std::string& key) {
         const auto answer = loop.query(table, extras::kafka_partition(key, partitions), key).get();
         return answer.is_here && answer.value.has_value();
@@ -134,11 +141,14 @@ template <class Totals>
 
 int main(int argc, char** argv) try {
     using namespace joinery::bench::consumers;
-    if (argc != 14) return 2;
+    if (argc != 14 && argc != 15) return 2;
     const std::vector<std::string> words(argv, argv + argc);
-    if (words[12] == "2") work<two_fields>(words);
-    if (words[12] == "4") work<four_fields>(words);
-    work<std::monostate>(words);
+    if (words[12] == "2")
+        work<two_fields>(words);
+    else if (words[12] == "4")
+        work<four_fields>(words);
+    else
+        work<std::monostate>(words);
 } catch (const std::exception& failed) {
     std::fprintf(stderr, "error: %s\n", failed.what());
     return 1;

@@ -3,7 +3,6 @@
 
 #include "broker.hpp"
 
-#include <algorithm>
 #include <array>
 #include <cstddef>
 #include <cstdint>
@@ -57,35 +56,31 @@ public:
         return thread_seconds_of(ids_[0], name) + thread_seconds_of(ids_[1], name);
     }
     /// The most resident memory that either has had.
-    double peak_bytes() const {
-        double peak = 0;
-        for (const pid_t each : ids_) {
-            std::ifstream file("/proc/" + std::to_string(each) + "/status");
-            for (std::string word; file >> word && word != "VmHWM:";) {}
-            double kibibytes = 0;
-            file >> kibibytes;
-            peak = (std::max)(peak, 1024 * kibibytes);
-        }
-        return peak;
-    }
+    double peak_bytes() const { return processes_.peak_resident(); }
 
 private:
     replicas::processes processes_;
     std::array<pid_t, 2> ids_{};
 };
 
+inline std::vector<std::string> java_command(const std::string& main_class, int heap_megabytes,
+                                             const std::filesystem::path& folder) {
+    const std::string classes = sibling("streams");
+    const std::string heap = std::to_string(heap_megabytes) + 'm';
+    return std::vector<std::string>(
+        {"java", "-Xms" + heap, "-Xmx" + heap, "-XX:+UseSerialGC",
+         "-XX:-UseDynamicNumberOfCompilerThreads", "-XX:-UsePerfData",
+         "-XX:+ExitOnOutOfMemoryError", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn",
+         "-Djava.io.tmpdir=" + folder.string(), "-cp",
+         classes + ':' + classes + "/../../streams-jars/*", main_class});
+}
+
 /// They run one job of Kafka Streams after another, so that their code stays compiled.
 class jvm_pair : public worker_pair {
 public:
     explicit jvm_pair(int heap_megabytes) {
-        const std::string classes = sibling("streams");
-        const std::string heap = std::to_string(heap_megabytes) + 'm';
         for (int each = 0; each < 2; ++each)
-            start({"java", "-Xms" + heap, "-Xmx" + heap, "-XX:+UseSerialGC",
-                   "-XX:-UseDynamicNumberOfCompilerThreads", "-XX:-UsePerfData",
-                   "-XX:+ExitOnOutOfMemoryError", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn",
-                   "-Djava.io.tmpdir=" + folder().string(), "-cp",
-                   classes + ':' + classes + "/../../streams-jars/*", "Counts"});
+            start(java_command("Counts", heap_megabytes, folder()));
     }
 };
 

@@ -1,14 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 // One process of job.hpp: worker warm|turns|large STORE FOLDER NAME ADDRESS SEED
 // It takes the commands change, checkpoint and verify from its standard input.
-#include "../../tests/extras/s3/s3_server.hpp"
 #include "../checkpointer/journal.hpp"
-#include "folder_store.hpp"
+#include "connect.hpp"
 #include "plan.hpp"
 
 #include <extras/host.hpp>
 #include <extras/rocksdb/rocksdb_state.hpp>
-#include <extras/s3/s3.hpp>
 #include <extras/shared_checkpointer.hpp>
 
 #include <cstdint>
@@ -149,13 +147,6 @@ stream::checkpointer_options options_of(const std::string& role) {
     made.min_members = checkpoints::worker_count;
     made.interval = role == "warm" ? 1ms : 1h; // in turns, each epoch is requested
     return made;
-}
-
-std::unique_ptr<storage::key_value> connect(const std::string& where) {
-    using extras_test::s3_server;
-    if (where.starts_with('/')) return std::make_unique<folder_store>(where);
-    return std::make_unique<extras::s3>(
-        where, extras::s3_options{.credentials = {s3_server::access_key, s3_server::secret_key}});
 }
 
 void work(const std::vector<std::string>& words) {

@@ -3,6 +3,7 @@
 
 #include "client.hpp"
 
+#include <algorithm>
 #include <arpa/inet.h>
 #include <array>
 #include <chrono>
@@ -38,6 +39,9 @@ void await(const std::string& what, Predicate holds) {
         std::this_thread::sleep_for(std::chrono::milliseconds(20));
     }
 }
+
+/// Seconds of the machine's monotonic clock.
+inline double now() { return static_cast<double>(ns_of()) / 1e9; }
 
 inline sockaddr_in loopback(std::uint16_t port) {
     sockaddr_in at{};
@@ -147,10 +151,9 @@ public:
 
     void kill(std::size_t index, int signal = SIGKILL) const { ::kill(all_[index], signal); }
     /// One that has ended keeps its id and its times until this object ends.
-    bool has_ended(std::size_t index) const {
-        siginfo_t state{};
-        ::waitid(P_PID, static_cast<id_t>(all_[index]), &state, WEXITED | WNOHANG | WNOWAIT);
-        return state.si_pid != 0;
+    bool has_ended(std::size_t index) const { return exit_of(index).si_pid != 0; }
+    bool has_succeeded(std::size_t index) const {
+        return has_ended(index) && exit_of(index).si_status == 0;
     }
 
     /// User and system time of all their threads, and of their children that have ended.
@@ -171,8 +174,25 @@ public:
         for (const pid_t each : all_) pages += field_of(each, "statm", 2);
         return pages * static_cast<double>(::sysconf(_SC_PAGESIZE));
     }
+    /// The most resident bytes that any of those has had which still run.
+    double peak_resident() const {
+        double peak = 0;
+        for (const pid_t each : all_) {
+            std::ifstream file("/proc/" + std::to_string(each) + "/status");
+            for (std::string word; file >> word && word != "VmHWM:";) {}
+            double kibibytes = 0;
+            file >> kibibytes;
+            peak = (std::max)(peak, 1024 * kibibytes);
+        }
+        return peak;
+    }
 
 private:
+    siginfo_t exit_of(std::size_t index) const {
+        siginfo_t state{};
+        ::waitid(P_PID, static_cast<id_t>(all_[index]), &state, WEXITED | WNOHANG | WNOWAIT);
+        return state;
+    }
     /// Fields count from 1, as in proc(5).
     static double field_of(pid_t process, const std::string& file, int field) {
         std::ifstream in("/proc/" + std::to_string(process) + '/' + file);

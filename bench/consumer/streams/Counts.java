@@ -16,6 +16,7 @@ import java.io.InputStreamReader;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
+import java.util.List;
 import java.util.Properties;
 import java.util.concurrent.atomic.AtomicLong;
 
@@ -73,7 +74,7 @@ public final class Counts implements Processor<Bytes, byte[], Bytes, byte[]> {
         for (String line = lines.readLine(); line != null; line = lines.readLine()) {
             if (line.startsWith("start\t")) {
                 String[] arguments = line.substring("start\t".length()).split("\t");
-                streams = start(arguments);
+                streams = start(arguments, List.of(arguments).subList(8, arguments.length));
                 partitions = Integer.parseInt(arguments[7]);
             } else if (line.equals("stop")) {
                 streams.close();
@@ -86,11 +87,11 @@ public final class Counts implements Processor<Bytes, byte[], Bytes, byte[]> {
         }
     }
 
-    private static KafkaStreams start(String[] arguments) {
+    static KafkaStreams start(String[] arguments, List<String> overrides) {
         int interval = Integer.parseInt(arguments[5]);
         Properties settings = settings(arguments[0], arguments[2], arguments[6], interval);
-        for (int at = 8; at < arguments.length; ++at) {
-            String[] parts = arguments[at].split("=", 2);
+        for (String each : overrides) {
+            String[] parts = each.split("=", 2);
             settings.put(parts[0], parts[1]);
         }
         KeyValueBytesStoreSupplier store =
@@ -136,7 +137,7 @@ public final class Counts implements Processor<Bytes, byte[], Bytes, byte[]> {
         return made;
     }
 
-    private static int runningTasks(KafkaStreams streams) {
+    static int runningTasks(KafkaStreams streams) {
         int tasks = 0;
         for (var thread : streams.metadataForLocalThreads()) {
             tasks += thread.activeTasks().size();
