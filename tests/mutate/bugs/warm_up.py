@@ -35,6 +35,8 @@ BUGS: dict[str, list[Edit]] = {
                               "if (BUG) fetch_->relocate(former, io_); else @")],
     "owner_not_told": unless(FOLLOWER, "owners.insert(head_.owners.at(group));"),
     "warm_at_once": instead(WARM_UP, "context_.now < warm_until_", "true"),
+    "warm_by_stale_head": instead("checkpointer/coordinator.hpp",
+                                  "received.value > head_.sequence", "false"),
     "recovery_admits_cold": instead(RECOVERY, "call_->has_joiner(*timeout)", "true"),
     "leader_changes_owners": instead("checkpointer/transitions.hpp", "std::move(ordered)",
                                      "members"),

@@ -16,8 +16,8 @@ struct calm_job {
     world w{1};
     follower_settings& followers = prepare_calm_job(w);
 
-    void run(std::size_t workers) {
-        w.options.key_groups = 6;
+    void run(std::size_t workers, std::uint32_t key_groups = 6) {
+        w.options.key_groups = key_groups;
         w.start(workers);
         settle(w);
         w.run_for(4s);
@@ -71,15 +71,15 @@ TEST_CASE_FIXTURE(calm_job, "after the timeout a cold worker joins, and loads it
 
 TEST_CASE_FIXTURE(calm_job, "a joiner warms up although the bytes that it awaits are trimmed") {
     w.options.object_bytes = 512;
-    w.options.verify_interval = 100ms;
     run(1);
     followers.pace = 1;
     w.start();
     w.await(5s, "it does not follow", [&] { return status(1).copied_groups != 0; });
     followers.stuck = {1};
-    for (int count = 0; count < 40; ++count) w.lose_object(forever);
-    w.await(30s, "no repair trims the journal",
+    followers.swept = {5};
+    w.await(30s, "no sweep trims the journal",
             [&] { return w.stored().latest().journals.at(5).begin != 0; });
+    followers.swept.clear();
     w.run_for(2s);
     followers.stuck.clear();
     followers.pace = 50;
@@ -181,12 +181,15 @@ TEST_CASE_FIXTURE(calm_job, "a repair for a warm-up does not wait for a long int
 TEST_CASE_FIXTURE(calm_job, "groups that move for new inputs are warmed up too") {
     w.options.interval = 30s;
     w.options.head_read_interval = 20s;
-    w.options.tied_inputs = {{"first", 0}};
-    run(2);
+    w.options.tied_inputs = {{"x", 0}, {"y", 1}, {"z", 2}};
+    run(3, 10);
     const head before = w.stored();
     followers.max_lag = 1;
-    for (const std::uint32_t group : {1U, 2U, 3U})
+    followers.stuck = {w.members()[1]};
+    for (const std::uint32_t group : {3U, 4U, 5U})
         w.checkpointer_of(w.members()[0]).add_tied_input("in " + std::to_string(group), group);
+    w.run_for(3s);
+    followers.stuck.clear();
     w.await(10s, "no rescale", [&] { return w.stored().generation > before.generation; });
     settle(w);
     CHECK(w.stored().owners != before.owners);

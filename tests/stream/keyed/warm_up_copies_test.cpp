@@ -82,6 +82,22 @@ TEST_CASE_FIXTURE(followed_job, "a former owner continues from its last commit i
     CHECK(first.live_bytes() == second.live_bytes());
 }
 
+TEST_CASE_FIXTURE(followed_job, "a copy that has seen a part of a sweep continues after its trim") {
+    move_to(first);
+    for (int key = 0; key < 300; ++key) of_first.put(0, key, key);
+    run_epoch(first);
+    std::uint64_t followed = 0;
+    while (journals.at(0).about.begin == 0) {
+        catch_up(second, 0);
+        followed = journals.at(0).about.end;
+        first.repair({0});
+        run_epoch(first);
+    }
+    REQUIRE(followed > journals.at(0).about.begin);
+    move_to(second);
+    CHECK(requested == inner::journal_offsets{{0, followed}});
+}
+
 TEST_CASE_FIXTURE(followed_job, "a copy is loaded in small steps, out of the tables' sight") {
     move_to(second);
     for (int key = 0; key < 1000; ++key) of_second.put(0, key, key);

@@ -13,6 +13,7 @@ struct follower_settings {
     bool are_uneven = false;     ///< some are slow, never follow, or restore without their copies
     std::size_t pace = 50;       ///< calls of follow in a step
     std::set<std::size_t> stuck; ///< runs that have ceased to follow
+    std::vector<std::uint32_t> swept; ///< groups that their owners rewrite in each epoch
     /// A restore may fetch the appends of so many epochs.
     std::optional<std::uint64_t> max_lag;
     store_maker make_store = [] { return std::make_unique<stream::detail::keyed::block_store>(); };
@@ -38,6 +39,10 @@ public:
         if (const auto epochs = settings_->max_lag)
             expect(fetched <= appended_in(from, *epochs), "a restore fetches more than its lag");
         return true;
+    }
+    void repair(const std::vector<std::uint32_t>& groups) override {
+        keyed_tables::repair(groups);
+        keyed_tables::repair(settings_->swept);
     }
     void step(checkpointer& with) override {
         if (is_odd(200)) {
