@@ -11,10 +11,16 @@
 
 namespace joinery::stream::detail::checkpointing {
 
-inline std::string progress_text(const transport& peers, const warm_up_progress& cold) {
+/// A new worker knows the members from the head before it has met them.
+inline std::string worker_name(const transport& peers, const head& current, crdt::replica_id id) {
+    return current.is_member(id) ? current.members[current.index_of(id)].name : peers.name_of(id);
+}
+
+inline std::string progress_text(const transport& peers, const head& current,
+                                 const warm_up_progress& cold) {
     std::vector<std::string> names;
     for (const auto& [id, percent] : cold)
-        names.push_back(peers.name_of(id) + " (" + std::to_string(percent) + " %)");
+        names.push_back(worker_name(peers, current, id) + " (" + std::to_string(percent) + " %)");
     return listed(names);
 }
 
@@ -37,7 +43,7 @@ public:
         if (get() == nullptr) return;
         into.planned_members = member_names();
         for (const auto& [id, percent] : plan_.cold)
-            into.warming_up[transport_.name_of(id)] = percent;
+            into.warming_up[worker_name(transport_, head_, id)] = percent;
     }
 
     /// Returns false if the call is outdated, or not the leader's.
@@ -52,7 +58,8 @@ public:
         if (is_new)
             log("a rescale is planned, with the members " + listed(member_names()));
         else if (context_.now >= next_log_)
-            log("the rescale waits for the warm-up of " + progress_text(transport_, plan_.cold));
+            log("the rescale waits for the warm-up of " +
+                progress_text(transport_, head_, plan_.cold));
         return true;
     }
 
@@ -61,7 +68,8 @@ private:
 
     std::vector<std::string> member_names() const {
         std::vector<std::string> names;
-        for (const crdt::replica_id id : members()) names.push_back(transport_.name_of(id));
+        for (const crdt::replica_id id : members())
+            names.push_back(worker_name(transport_, head_, id));
         return names;
     }
     void log(const std::string& message) {

@@ -112,7 +112,7 @@ private:
         if (time < timeout_) return false;
         context_.log(true, "warm_up_timeout",
                      "the rescale begins before the warm-up of " +
-                         progress_text(transport_, cold_) +
+                         progress_text(transport_, head_, cold_) +
                          " is complete, so output pauses while the rest is loaded");
         return true;
     }
