@@ -71,6 +71,9 @@ private:
         std::filesystem::rename(unfinished, path_of(change.key));
     }
     storage::apply_result write_if_expected(const storage::write& change) const {
+        // As in a real store, a test of existence reads no value.
+        if (change.expect == storage::absent && std::filesystem::exists(path_of(change.key)))
+            return {{outcome::conflict}};
         ::flock(lock_, LOCK_EX);
         const bool is_expected = read(change.key).version == *change.expect;
         if (is_expected) write(change);
