@@ -196,6 +196,10 @@ def beside_streams(row: str) -> Line:
     return each(row + ", {}", ("Joinery", "Kafka Streams", "ours over theirs"))
 
 
+def by_size(row: str) -> Line:
+    return each("warm-up, {}: " + row, ("0.6 GB", "6 GB"))
+
+
 KEYED_JOBS = ("a join's buffer", "a queue", "sessions with timers", "deduplication")
 KEYED_STATE: Tables = {
     "whole groups": each("whole groups, 1 % of the {}: written over changed", ("groups", "keys")),
@@ -232,6 +236,15 @@ KEYED_STATE: Tables = {
     "that delay with 128": beside_streams(WIDE + DELAY),
     "the same if rows have": beside_streams("rows under other keys: " + DELAY),
     "that delay with an interval": beside_streams("an interval of 100 ms: " + DELAY),
+    "longest gap of a whole": by_size("rolling update, longest gap"),
+    "fetched in one of its": by_size("rolling update, fetched in a pause"),
+    "a joiner's time": by_size("admission over a cold join's gap"),
+    "gap after a kill": by_size("kill, median gap"),
+    "the longest of those five": by_size("kill, longest gap"),
+    "that gap two minutes": by_size("gap of a kill after a freeze"),
+    "a member's peak memory through": by_size("kill, a survivor's peak memory"),
+    "in a rolling update": beside_streams("failover copies: gap in a rolling update"),
+    "after a kill, median": beside_streams("failover copies: gap after a kill"),
     "a counter and a": ["features: windows of a counter and a hyperloglog, over none"],
     "with a top list": ["features: with a top list and quantiles too, over none"],
     "p99 from the record that closes": ["features: p99 to a window's row, in intervals"],
