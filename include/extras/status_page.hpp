@@ -10,7 +10,7 @@ namespace joinery::extras {
 inline constexpr std::string_view status_page_policy =
     "default-src 'none'; connect-src 'self'; img-src data:; base-uri 'none'; form-action 'none'; "
     "frame-ancestors 'none'; style-src 'sha256-Eiww24IhFECFdR4aUDltAxZl6JXwodH6Hdx/jbbjs+Q='; "
-    "script-src 'sha256-9OKqtnadz3BwHwFltIdX0rw7I13nHH9X4Ndwrx9989E='";
+    "script-src 'sha256-rwg3D3bNfuaaCRKF/hYPAcRrRf2tCta0sE6PgJ5mX7M='";
 
 /// A page of HTML that draws what to_json says, from `status` beside it, each second. Names are
 /// written as text only.
