@@ -71,7 +71,7 @@ spec:
             - {name: JOINERY_HOST_SECRET, value: /etc/joinery/secret}
             - {name: JOINERY_HOST_STATUS, value: "0.0.0.0:9117"}
             - {name: JOINERY_HOST_LOG_FORMAT, value: json}
-            # Three times what a worker takes to load its share of the keyed state; 0 turns it off.
+            # Three times what a worker takes to load its share of the keyed state.
             - {name: JOINERY_CHECKPOINTER_WARM_UP_SECONDS, value: "300"}
           ports: # add that of your shuffle
             - {name: gossip, containerPort: 7117, protocol: UDP}

@@ -26,8 +26,9 @@ inline constexpr const char* usage =
   --min-members N       the job waits for this many workers (1)
   --head-timeout-ms N   before new workers take over from dead ones (10000)
   --join-delay-ms N     before a new worker is admitted (2000)
-  --warm-up-ms N        for the next owners to load their groups before a rescale (0, none)
-  --failover-copies 1   keeps copies of the groups that a crash would move here (0))";
+  --warm-up-ms N        for the next owners to load their groups before a rescale
+                        (0: JOINERY_CHECKPOINTER_WARM_UP_SECONDS, or else no warm-up)
+  --failover-copies 1   with warm-up, keeps one copy of what a crash would move here (0))";
 
 struct settings {
     file_source::options input;

@@ -43,7 +43,10 @@ public:
     void update(const std::optional<roll_call>& standbys, bool wants_rescale) {
         if (standbys) review(*standbys);
         forget_absent_standbys();
-        if (plan_ && is_outdated(*plan_)) plan_.reset();
+        if (plan_ && is_outdated(*plan_)) {
+            context_.log(false, "warm_up", "the plan is cancelled, since it has lost a worker");
+            plan_.reset();
+        }
         if (!plan_ && (!standbys || standbys->is_over())) {
             if (wants_rescale)
                 make_plan();
@@ -113,7 +116,7 @@ private:
         context_.log(true, "warm_up_timeout",
                      "the rescale begins before the warm-up of " +
                          progress_text(transport_, head_, cold_) +
-                         " is complete, so output pauses while the rest is loaded");
+                         " is complete, so output may pause while the rest is loaded");
         return true;
     }
 
