@@ -39,18 +39,28 @@ bool is_readable(const inner::summary_bytes& one) {
 
 class worker {
 public:
+    explicit worker(const stream::checkpointer_options& options)
+        : all_(settings(), 1, options, {merge, is_readable}) {}
+
     void play(fuzz::source& input) {
         const std::size_t what = input.below(5);
         const std::uint8_t number = input.byte();
         const crdt::replica_id from{number};
-        if (what == 0) {
+        if (what == 0 && all_.shared.options.has_journals) {
+            const fuzz::view bytes = input.part();
+            inner::featured_head<> next;
+            if (wire::decode_nested(bytes, next) && next.unknown_feature().empty())
+                store(next.content, from);
+        } else if (what == 0) {
             if (auto made = decoded<inner::head>(input.part())) store(*made, from);
         } else if (what == 1) {
             if (auto said = decoded<inner::message>(input.part()))
                 all_.peers.messages.emplace_back(from, std::move(*said));
         } else if (what == 2) {
-            if (const auto said = decoded<inner::call>(input.part()))
-                all_.peers.calls.emplace_back(from, *said);
+            auto said = decoded<inner::call>(input.part());
+            if (said && said->what == inner::call::kind::plan)
+                said->number ^= all_.link.current().token();
+            if (said) all_.peers.calls.emplace_back(from, *said);
         } else if (what == 3) {
             operate(number);
         }
@@ -84,19 +94,33 @@ private:
         if (number % 4 == 3) job.copy(which, store_, "copy");
     } catch (const std::runtime_error&) { // a refusal
     }
+    void follow() {
+        const auto event = all_.copies.poll(true);
+        const auto* target = event ? std::get_if<inner::catch_up>(&*event) : nullptr;
+        stream::checkpointer_status status;
+        all_.copies.describe(status);
+        if (target == nullptr || !all_.copies.reader) return;
+        inner::journal_offsets offsets;
+        for (const auto& [group, journal] : target->journals) offsets[group] = journal.begin;
+        all_.copies.reader->fetch(offsets);
+    }
     void turn(gossip::duration after) {
         all_.turn(now_ += after);
         while (auto asked = inner::pop_front(all_.shared.requests)) {
             asked->perform(store_);
             all_.answers.push_back(std::move(*asked));
         }
+        follow();
         const auto event = all_.as_member ? all_.as_member->poll() : std::nullopt;
         if (!event) return;
         if (const auto* restore = std::get_if<0>(&*event)) {
             state_ = {.inputs = restore->inputs};
+            journals_ = restore->journals;
             if (!restore->groups.empty()) state_.groups[restore->groups.begin()->first].resize(9);
             all_.as_member->confirm_restore();
         } else if (const auto* begin = std::get_if<stream::checkpoint_begin>(&*event)) {
+            for (auto& [group, journal] : journals_)
+                state_.journals[group] = journal.append(begin->epoch, {});
             if (!may_wrap_) all_.as_member->submit(begin->epoch, state_);
         } else {
             all_.as_member->confirm_commit(all_.as_member->known().epoch);
@@ -104,16 +128,22 @@ private:
     }
 
     testing::memory_store store_;
-    inner::coordinator all_{settings(), 1, {.job = "job", .key_groups = 3}, {merge, is_readable}};
+    inner::coordinator all_;
+    std::map<std::uint32_t, stream::checkpoint_journal> journals_;
     inner::member::snapshot state_;
     gossip::time_point now_;
     bool may_wrap_ = false; ///< a counter is where no job gets
 };
 
 void run(const std::uint8_t* data, std::size_t size) {
-    fuzz::source input(std::as_bytes(std::span(data, size)));
-    worker one;
-    for (int i = 0; i < 16 && !input.empty(); ++i) one.play(input);
+    stream::checkpointer_options plain{.job = "job", .key_groups = 3}, warm = plain;
+    warm.has_journals = warm.has_failover_copies = true;
+    warm.warm_up_timeout = std::chrono::seconds(5);
+    for (const auto& options : {plain, warm}) {
+        fuzz::source input(std::as_bytes(std::span(data, size)));
+        worker one(options);
+        for (int i = 0; i < 16 && !input.empty(); ++i) one.play(input);
+    }
 }
 
 const fuzz::target target("checkpointer", run);

@@ -264,6 +264,30 @@ void write_compression(folder to) {
     to.add({message.begin() + 1, message.end()});
 }
 
+/// The leader leaves, and the second member follows its journals over two heads.
+fuzz::bytes warm_up_seed(joinery::stream::detail::checkpointing::head at) {
+    namespace inner = joinery::stream::detail::checkpointing;
+    at.features = {inner::journals_feature};
+    inner::manifest& content = at.checkpoints.front().content;
+    for (std::uint32_t index = 0; index < 18; ++index) {
+        const inner::object_name name{1, 1, 1, index};
+        content.objects[name] = inner::object_info::of(std::string(16, 'x'));
+        content.journals[index % 3].extents.push_back({name, 2, 8});
+    }
+    fuzz::bytes seed;
+    const auto step = [&](std::uint8_t what, std::uint8_t member, const auto& value) {
+        seed.insert(seed.end(), {std::byte{what}, std::byte{member}});
+        append_part(seed, fuzz::wire::encode_nested(value));
+    };
+    step(0, 2, inner::featured_head<>{at});
+    step(2, 1, inner::call{.what = inner::call::kind::plan, .plan = {1, {0}}});
+    step(2, 1, inner::call{inner::call::kind::new_head, ++at.sequence});
+    step(0, 2, inner::featured_head<>{at});
+    step(2, 1, inner::call{inner::call::kind::new_head, at.sequence});
+    step(2, 1, inner::call{.what = inner::call::kind::lost_object, .object = {1, 1, 1, 2}});
+    return seed;
+}
+
 void write_checkpointer(folder to) {
     namespace inner = joinery::stream::detail::checkpointing;
     const inner::object_name name{1, 1, 0, 0};
@@ -282,6 +306,7 @@ void write_checkpointer(folder to) {
     at.owners = {0, 0, 1};
     at.inputs["in"] = 0;
     at.checkpoints.push_back({{{1, 1}}, {}, {}, all});
+    to.add(warm_up_seed(at));
     for (const int own : {1, 2}) {
         fuzz::bytes seed;
         const auto step = [&](int what, int number, const auto&... value) {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "../../stream/checkpointer/simulation/keyed_tables.hpp"
+#include "../../stream/checkpointer/simulation/followers.hpp"
 #include "../../stream/support/journal_keeper.hpp"
 #include "../../stream/support/store_model.hpp"
 #include "../runtime/checkpointed_job.hpp"
@@ -33,6 +33,17 @@ TEST_CASE("under random faults keyed state on RocksDB equals plain maps") {
             return extras::rocksdb_state(folder->path() / std::to_string(w.around.runs.size()),
                                          small);
         });
+    });
+}
+
+TEST_CASE("under random faults copies on RocksDB equal plain maps") {
+    checkpointer_simulation::for_each_seed(0, 1, [](checkpointer_simulation::world& w, auto) {
+        auto& followers = checkpointer_simulation::attach_followers(w);
+        followers.make_store = [&w, folder = std::make_shared<scratch>()] {
+            return extras::rocksdb_state(folder->path() / std::to_string(w.around.runs.size()),
+                                         small);
+        };
+        checkpointer_simulation::play_followers(w, followers);
     });
 }
 

@@ -5,8 +5,10 @@
 #include "checkpointed_job.hpp"
 
 #include <extras/detail/runtime/status/checkpointer_status.hpp>
+#include <stream/keyed_state.hpp>
 
 #include <csignal>
+#include <cstdlib>
 #include <filesystem>
 #include <fstream>
 #include <iterator>
@@ -54,6 +56,56 @@ TEST_CASE("SIGTERM stops a worker after a last epoch, and a second one at once")
     CHECK(one.next<checkpointer::stopped>().error.empty());
     CHECK_FALSE(one.c.poll(1ms));
     CHECK_FALSE(one.c.submit(1, 3, {}));
+}
+
+/// Counts its epochs in a keyed state.
+struct keyed_worker : worker {
+    using worker::worker;
+
+    stream::keyed_state tables;
+    stream::keyed_table<int, std::uint64_t> epochs = tables.table<int, std::uint64_t>(1);
+
+    void turn() {
+        while (tables.follow(c)) {}
+        while (const auto event = c.poll())
+            std::visit([this](const auto& each) { this->on(each); }, *event);
+    }
+    void on(const checkpointer::restore& event) {
+        state = event;
+        if (tables.restore(c, event)) c.confirm_restore(event.generation);
+    }
+    void on(const checkpointer::begin& event) {
+        for (const auto& each : state.journals)
+            CHECK(++epochs.update(each.first, 0) == event.epoch);
+        c.submit(event.generation, event.epoch,
+                 {.inputs = state.inputs, .journals = tables.seal(event.epoch)});
+    }
+    void on(const checkpointer::committed& event) { tables.commit(committed = event.epoch); }
+    void on(const auto&) {}
+};
+
+constexpr const char* warm_up_variable = "JOINERY_CHECKPOINTER_WARM_UP_SECONDS";
+
+TEST_CASE("the environment turns warm-up on, and the pages show who warms up") {
+    job sums;
+    sums.options.has_journals = true;
+    sums.options.join_delay = 500ms;
+    ::setenv(warm_up_variable, "5m", 1);
+    CHECK_THROWS_WITH(keyed_worker{sums}, Contains("_SECONDS is a number from 0 to 86400"));
+    ::setenv(warm_up_variable, "300", 1);
+    {
+        keyed_worker owner(sums);
+        REQUIRE(eventually([&] { return owner.turn(), owner.committed > 3; }));
+        keyed_worker joiner(sums);
+        joiner.turn();
+        const std::string name = joiner.host.identity().name;
+        REQUIRE(eventually([&] { return owner.turn(), joiner.c.status().warming_up.size() == 1; }));
+        CHECK(owner.shows("/status", R"("warming_up": {")" + name + R"(": 0})"));
+        CHECK(joiner.shows("/readyz", "warms up before it joins"));
+        CHECK(sums.logs("warm_up", name));
+        CHECK(eventually([&] { return owner.turn(), joiner.turn(), joiner.committed != 0; }));
+    }
+    ::unsetenv(warm_up_variable);
 }
 
 TEST_CASE("the constructor refuses what no retry can mend, and closes its connections") {
