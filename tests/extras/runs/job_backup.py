@@ -112,6 +112,13 @@ class restored_job(live_logs):
         trial = self.start_tool("restore", "b", *self.folders, place="b/sink")
         return "later checkpoints" in trial.communicate()[1]
 
+    def archive_has_checkpoint(self):
+        """Until then a backup rightly has none, and its restore replays all input."""
+        self.tool("backup", "trial")
+        found = list(self.folder.glob("trial/checkpoints/cut-*"))
+        shutil.rmtree(self.folder / "trial")
+        return found
+
     def back_up(self):
         self.wait(lambda: list(self.folder.glob("data/*/cut-*")), "no checkpoint")
         self.outlive("data/*/cut-*")
@@ -119,6 +126,8 @@ class restored_job(live_logs):
         if self.case.sink == "files":
             self.wait(lambda: len(list(self.folder.glob("out/*/records.csv"))) == len(self.inputs),
                       "a partition has not begun")
+        if self.case.has_archive:
+            self.wait(self.archive_has_checkpoint, "the archive gets no checkpoint")
         running = self.start_tool("backup", "b/", *([] if self.case.has_archive else self.folders))
         self.helpers.append(running)
         if self.postgres:
