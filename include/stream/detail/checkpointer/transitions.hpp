@@ -127,8 +127,8 @@ inline void begin_generation(head& next, std::vector<member_record> members, std
     next.waiting_for.clear();
 }
 
-/// The same with the owners that groups_gained predicts, whoever leads: groups are assigned to the
-/// former members in their former order, and then to the others by their ids.
+/// Begins a generation whose owners match groups_gained, regardless of its leader. Groups go first
+/// to the former members in their former order, and then to new members in the order of their ids.
 inline void begin_predicted_generation(head& next, std::vector<member_record> members,
                                        std::string cause) {
     std::vector<member_record> ordered = members;

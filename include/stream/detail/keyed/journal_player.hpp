@@ -15,7 +15,7 @@
 
 namespace joinery::stream::detail::keyed {
 
-/// Plays whole records of a group's staged bytes into the store, as one sorted run from `offset` on.
+/// Plays whole records of a group's staged bytes from `offset` into the store, as one sorted run.
 /// Returns the size of the run, which exceeds `run_bytes` only for a larger record.
 inline std::size_t play_run(local_store& store, std::uint32_t group, std::uint64_t offset,
                             std::uint64_t staged_bytes, std::size_t run_bytes,
