@@ -28,7 +28,7 @@ struct checkpointer_options {
     std::size_t keep = 2;                                ///< checkpoints, besides savepoints
 
     /// The least time that an epoch may take from its begin. The timeout follows recent epochs.
-    /// Unless this is below its default, the timeout is also at least twice the interval.
+    /// While this has its default value, the timeout is also at least twice the interval.
     gossip::duration epoch_timeout = std::chrono::seconds(30);
     /// Any worker may take over a job whose head has not changed for this long.
     gossip::duration head_timeout = std::chrono::seconds(10);

@@ -206,6 +206,17 @@ TEST_CASE("with the default timeout, an epoch may take as long as a long interva
     });
 }
 
+TEST_CASE("a long interval does not raise an epoch_timeout that the program has set") {
+    play(1, [](world& w) {
+        w.options.interval = 10min;
+        SUBCASE("below the default") { w.options.epoch_timeout = 20s; }
+        SUBCASE("above the default") { w.options.epoch_timeout = 40s; }
+        w.around.snapshot_time = 5min;
+        w.start();
+        w.await(50s, "the hang is not found", [&] { return w.stored().generation > 1; });
+    });
+}
+
 TEST_CASE("the timeout falls again after slow epochs") {
     play(1, [](world& w) {
         w.options.epoch_timeout = 3s;

@@ -70,9 +70,9 @@ struct context {
     duration read_period() const {
         return std::min<duration>(options.head_timeout / 10, std::chrono::seconds(1));
     }
-    /// A job with a long interval may have long epochs, unless it has lowered epoch_timeout.
+    /// A job with a long interval may have long epochs, unless it has chosen its epoch_timeout.
     duration least_timeout() const {
-        if (options.epoch_timeout < checkpointer_options().epoch_timeout)
+        if (options.epoch_timeout != checkpointer_options().epoch_timeout)
             return options.epoch_timeout;
         return std::clamp<duration>(2 * options.interval, options.epoch_timeout,
                                     std::chrono::milliseconds(max_wait_ms));
