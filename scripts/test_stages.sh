@@ -39,8 +39,10 @@ build_sanitized() {
 build_clang() { build_sanitized all -DJOINERY_FUZZ_CORES=OFF; }
 test_clang() {
     calm_addresses
-    # The cluster is paced by the clock; its parts are tested by the other tests.
-    UBSAN_OPTIONS=print_stacktrace=1 tests clang -LE cluster
+    # The cluster is paced by the clock; its parts are tested by the other tests. ASan's fake stack,
+    # with which it finds a use after return, is small enough to stay in the cache.
+    ASAN_OPTIONS=max_uar_stack_size_log=16:${ASAN_OPTIONS:-} UBSAN_OPTIONS=print_stacktrace=1 \
+        tests clang -LE cluster
 }
 
 configure_release() { configure release release -DJOINERY_TEST_PART=generated "$@"; }
