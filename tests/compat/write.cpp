@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-// write FOLDER: stores one of everything in a new folder. It compiles with 0.6 and later releases.
+// write FOLDER: stores one of everything in a new folder. It compiles with 0.7 and later releases.
 #include "write_clusters.hpp"
 #include "write_consumers.hpp"
 #include "write_folders.hpp"
 #include "write_processors.hpp"
 #include "write_services.hpp"
 #include "write_states.hpp"
+#include "write_totals.hpp"
 
 #include <filesystem>
 #include <iostream>
@@ -21,5 +22,6 @@ int main(int argc, char** argv) {
     compat::clusters_writer::write(argv[1]);
     compat::processors_writer::write(argv[1]);
     compat::consumers_writer::write(argv[1]);
+    compat::totals_writer::write(argv[1]);
     return 0;
 }
