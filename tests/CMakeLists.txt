@@ -32,7 +32,8 @@ if(JOINERY_TEST_PART STREQUAL "threads")
   return()
 endif()
 
-if(NOT JOINERY_ALL_TESTS) # nothing else uses this archive, so it need not be built
+# These builds do not use the archive of the tools.
+if(NOT JOINERY_ALL_TESTS OR (JOINERY_CI AND JOINERY_TEST_PART STREQUAL "generated"))
   get_target_property(archives joinery::compiled INTERFACE_LINK_LIBRARIES)
   list(REMOVE_ITEM archives joinery::compiled_tools)
   set_property(TARGET joinery::compiled PROPERTY INTERFACE_LINK_LIBRARIES ${archives})
@@ -54,7 +55,9 @@ set_tests_properties(wire.old_xxhash PROPERTIES LABELS wire
 
 option(JOINERY_FUZZ "Build the fuzz targets, with clang" OFF)
 if(NOT JOINERY_TEST_PART STREQUAL "programs")
-  add_subdirectory(golden)
+  if(JOINERY_SANITIZE OR NOT JOINERY_CI) # CI builds them once
+    add_subdirectory(golden)
+  endif()
   if(JOINERY_SLOW_TESTS OR JOINERY_FUZZ)
     add_subdirectory(fuzz)
   endif()

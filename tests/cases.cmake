@@ -21,3 +21,8 @@ function(joinery_check_cases test file)
       "JOINERY_CASES_UNDECLARED=set:${file}")
   endif()
 endfunction()
+
+# joinery_run_all_cases(<test>): also in a build that takes a sample.
+function(joinery_run_all_cases test)
+  set_property(TEST ${test} APPEND PROPERTY ENVIRONMENT_MODIFICATION JOINERY_CASES_DIVISOR=set:1)
+endfunction()

@@ -103,8 +103,7 @@ foreach(module gossip crdt stream shards testing coordination merkle storage wir
       endif()
       joinery_is_short(is_short ${module}/${name})
       if(JOINERY_CI AND is_short)
-        set_property(TEST ${module}.${name} APPEND PROPERTY ENVIRONMENT_MODIFICATION
-          JOINERY_CASES_DIVISOR=set:1)
+        joinery_run_all_cases(${module}.${name})
       endif()
     endif()
   endforeach()

@@ -27,6 +27,9 @@ target_link_libraries(joinery_golden_tests PRIVATE
 joinery_precompile(joinery_golden_write joinery_golden_tests)
 joinery_file_test(golden.golden joinery_golden_tests golden_test.cpp)
 joinery_file_test(golden.attack joinery_golden_tests attack_test.cpp)
+if(JOINERY_CI)
+  joinery_run_all_cases(golden.attack)
+endif()
 
 # By the documented format alone, in another language.
 find_package(Python3 3.9 COMPONENTS Interpreter)

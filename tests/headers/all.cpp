@@ -3,7 +3,3 @@
 #include <gossip/prometheus.hpp>
 
 #include "all_headers.hpp"
-
-int second();
-
-int main() { return second(); }
