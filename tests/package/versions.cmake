@@ -20,6 +20,7 @@ ask("${PREFIX}" "0.4" "-- joinery ")
 ask("${PREFIX}" "0.5" "-- joinery ")
 ask("${PREFIX}" "0.6" "-- joinery ")
 ask("${PREFIX}" "0.7" "-- joinery ")
+ask("${PREFIX}" "0.8" "-- joinery ")
 ask("${PREFIX}" "99.0" "compatible with requested version")
 ask("${PREFIX}" "0.1;COMPONENTS;crdts" "no component 'crdts'. It has: containers wire crdt")
 
