@@ -8,7 +8,14 @@ if(JOINERY_SANITIZE)
   # Null pointers that are followed end a program anyway; to look at each is a tenth of the code.
   set(joinery_sanitize -fsanitize=${JOINERY_SANITIZE} -fno-sanitize=null
     -fno-sanitize-recover=all -fno-omit-frame-pointer)
-  if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
+  if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang" AND JOINERY_CI AND JOINERY_SANITIZE MATCHES "address")
+    # This builds in 0.7 of the time and runs in half. Only targets that read hostile bytes add
+    # UBSan, as traps (SIGILL).
+    set(joinery_sanitize -fsanitize=address -fno-omit-frame-pointer
+      -fsanitize-address-use-after-return=never
+      "-fsanitize-ignorelist=${CMAKE_CURRENT_LIST_DIR}/unsanitized_ci.txt")
+    set(joinery_ci_ubsan -fsanitize=undefined -fno-sanitize=null -fsanitize-trap=undefined)
+  elseif(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
     list(APPEND joinery_sanitize "-fsanitize-ignorelist=${CMAKE_CURRENT_LIST_DIR}/unsanitized.txt")
     # Most of UBSan's checks are of alignment, and a trap (SIGILL) is far less code than a report.
     if(JOINERY_SANITIZE MATCHES "undefined")

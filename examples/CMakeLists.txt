@@ -99,7 +99,13 @@ endfunction()
 file(GLOB sources CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/[0-9][0-9]_*.cpp")
 if(JOINERY_TESTS AND NOT JOINERY_ALL_TESTS) # those of docs/start
   set(only_tutorials ON)
-  list(FILTER sources INCLUDE REGEX "/(08|21|22|23)_[^/]*$")
+  if(JOINERY_SLOW_TESTS)
+    list(FILTER sources INCLUDE REGEX "/(08|21|22|23)_[^/]*$")
+  else()
+    list(FILTER sources INCLUDE REGEX "/(08|23)_[^/]*$")
+  endif()
+elseif(JOINERY_CI) # also the programs of the README and of a guide
+  list(FILTER sources INCLUDE REGEX "/(02|08|19|21|22|23)_[^/]*$")
 endif()
 list(FILTER sources EXCLUDE REGEX "/(14|25)_[^/]*$") # see below
 find_program(JOINERY_REDIS_SERVER redis-server)
@@ -145,6 +151,10 @@ foreach(source IN LISTS sources)
 endforeach()
 
 if(only_tutorials AND NOT JOINERY_BROKER)
+  return()
+elseif(JOINERY_CI)
+  add_subdirectory(processor)
+  include(demos/checkpoints/totals.cmake)
   return()
 endif()
 

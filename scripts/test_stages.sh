@@ -41,8 +41,11 @@ test_clang() {
     calm_addresses
     # The cluster is paced by the clock; its parts are tested by the other tests. ASan's fake stack,
     # with which it finds a use after return, is small enough to stay in the cache.
-    ASAN_OPTIONS=max_uar_stack_size_log=16:${ASAN_OPTIONS:-} UBSAN_OPTIONS=print_stacktrace=1 \
-        tests clang -LE cluster
+    # UBSan's traps get a stack trace too.
+    local options=max_uar_stack_size_log=16:handle_sigill=1
+    # Stack traces of allocations are slow. With fewer than two frames, ASan reports no leak.
+    if [ "$is_ci" = ON ]; then options+=:malloc_context_size=2; fi
+    ASAN_OPTIONS=$options:${ASAN_OPTIONS:-} UBSAN_OPTIONS=print_stacktrace=1 tests clang -LE cluster
 }
 
 configure_release() { configure release release -DJOINERY_TEST_PART=generated "$@"; }

@@ -7,8 +7,7 @@ target_compile_features(joinery_test_main PUBLIC cxx_std_20)
 
 option(JOINERY_ALL_TESTS
   "With planted bugs, nested maps, pages, packages, and all extras and examples" ON)
-option(JOINERY_SLOW_TESTS
-  "With the tests of slow.cmake, and those of memory, traces, compiler flags and LZ4" ON)
+option(JOINERY_SLOW_TESTS "With more tests than a plain scripts/test runs: see quick.cmake" ON)
 option(JOINERY_CI "Only what scripts/test --ci runs in this build" OFF)
 set(JOINERY_TEST_PART all CACHE STRING
   "Which tests: all, or those of generated cases, of programs, or of what threads share")
@@ -27,16 +26,43 @@ function(joinery_file_test test program file)
   joinery_check_cases(${test} "${file}")
 endfunction()
 
+# joinery_use_archives(<name>...): this build compiles no other archive of joinery::compiled.
+function(joinery_use_archives)
+  list(TRANSFORM ARGN PREPEND joinery::compiled_ OUTPUT_VARIABLE wanted)
+  list(JOIN wanted "|" wanted)
+  get_target_property(archives joinery::compiled INTERFACE_LINK_LIBRARIES)
+  list(FILTER archives INCLUDE REGEX "^(${wanted})$")
+  set_property(TARGET joinery::compiled PROPERTY INTERFACE_LINK_LIBRARIES ${archives})
+endfunction()
+
 if(JOINERY_TEST_PART STREQUAL "threads")
   add_subdirectory(extras)
   return()
 endif()
 
-# These builds do not use the archive of the tools.
-if(NOT JOINERY_ALL_TESTS OR (JOINERY_CI AND JOINERY_TEST_PART STREQUAL "generated"))
-  get_target_property(archives joinery::compiled INTERFACE_LINK_LIBRARIES)
-  list(REMOVE_ITEM archives joinery::compiled_tools)
-  set_property(TARGET joinery::compiled PROPERTY INTERFACE_LINK_LIBRARIES ${archives})
+# A plain scripts/test.
+if(NOT JOINERY_SLOW_TESTS AND NOT JOINERY_ALL_TESTS)
+  joinery_use_archives(gossip checkpointer host)
+  include(modules.cmake)
+  add_subdirectory(compat)
+  add_subdirectory(golden)
+  add_subdirectory(style)
+  return()
+endif()
+
+if(JOINERY_TEST_PART STREQUAL "generated")
+  include(users_compiler.cmake)
+endif()
+
+# CI's optimised build has only the core.
+if(JOINERY_CI AND JOINERY_TEST_PART STREQUAL "generated")
+  joinery_use_archives(gossip)
+  include(modules.cmake)
+  return()
+endif()
+
+if(NOT JOINERY_ALL_TESTS)
+  joinery_use_archives(gossip stream checkpointer shards connectors host)
 endif()
 
 # These choose by JOINERY_TEST_PART and JOINERY_SANITIZE what they build.
@@ -55,9 +81,7 @@ set_tests_properties(wire.old_xxhash PROPERTIES LABELS wire
 
 option(JOINERY_FUZZ "Build the fuzz targets, with clang" OFF)
 if(NOT JOINERY_TEST_PART STREQUAL "programs")
-  if(JOINERY_SANITIZE OR NOT JOINERY_CI) # CI builds them once
-    add_subdirectory(golden)
-  endif()
+  add_subdirectory(golden)
   if(JOINERY_SLOW_TESTS OR JOINERY_FUZZ)
     add_subdirectory(fuzz)
   endif()
@@ -71,18 +95,16 @@ if(JOINERY_SANITIZE)
   return()
 endif()
 add_subdirectory(compat)
-if(JOINERY_ALL_TESTS)
-  add_subdirectory(debugger)
-endif()
 if(JOINERY_ALL_TESTS AND NOT JOINERY_CI)
+  add_subdirectory(debugger)
   add_subdirectory(deploy)
+  add_subdirectory(maelstrom)
   add_subdirectory(misuse)
   add_subdirectory(package)
   add_subdirectory(proofs)
 endif()
 add_subdirectory(headers)
-add_subdirectory(maelstrom)
 add_subdirectory(style)
-if(JOINERY_SLOW_TESTS)
+if(JOINERY_SLOW_TESTS AND NOT JOINERY_CI)
   add_subdirectory(trace_driver)
 endif()

@@ -22,7 +22,8 @@ function(joinery_check_cases test file)
   endif()
 endfunction()
 
-# joinery_run_all_cases(<test>): also in a build that takes a sample.
-function(joinery_run_all_cases test)
-  set_property(TEST ${test} APPEND PROPERTY ENVIRONMENT_MODIFICATION JOINERY_CASES_DIVISOR=set:1)
+# joinery_divide_cases(<test> <divisor>): in place of the build's JOINERY_CASES_DIVISOR.
+function(joinery_divide_cases test divisor)
+  set_property(TEST ${test} APPEND PROPERTY ENVIRONMENT_MODIFICATION
+    JOINERY_CASES_DIVISOR=set:${divisor})
 endfunction()

@@ -1,6 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-# Where `scripts/test --ci` runs the modules' tests that have generated cases. Each runs at full
-# size in one build: a long one in the optimised build, and any other under ASan and UBSan.
+# Where `scripts/test --ci` runs the modules' tests that have generated cases. A short one runs at
+# full size under ASan. A long one of the core runs at full size in the optimised build. Any other
+# long one runs under ASan with 1/20 of its cases.
+
+set(outside_the_core "^(coordination|shards|stream)/")
 
 # At full size, these take more than about 12 seconds under the sanitizers. That is what it costs to
 # compile a file again.
@@ -20,17 +23,16 @@ set(long_tests_of_stream
   source_keyed windowed worker_cluster worker_disk)
 set(long_tests_of_testing nemesis)
 
-# Of these long tests, the sanitizers run a sample too.
+# Of these long tests of the core, ASan runs a sample too.
 set(sampled_tests
   # hostile or damaged input
   crdt/causality crdt/laws_or_map crdt/laws_sequences crdt/merge_encoded crdt/traps_causal
   crdt/unordered_lww_map
   gossip/channel gossip/handover gossip/scenarios_data gossip/session gossip/tree gossip/trust_model
-  stream/aggregate stream/archive_disk stream/directory_store stream/message stream/worker_disk
   # lifetimes: failed allocations, and callbacks that destroy their handles
   crdt/scattered gossip/watch
-  # a schedule each of engine, replica and checkpointer
-  gossip/busy_schedules gossip/replica_runs stream/checkpointer_schedules)
+  # a schedule each of engine and replica
+  gossip/busy_schedules gossip/replica_runs)
 
 # joinery_is_short(<variable> <module>/<name>): whether the sanitizers run all its cases. Those that
 # modules.cmake keeps from the sanitizers count as long.
@@ -48,10 +50,24 @@ endfunction()
 # joinery_is_built_in_ci(<variable> <module>/<name>): false if it is left to the other build.
 function(joinery_is_built_in_ci variable test)
   joinery_is_short(is_short ${test})
+  set(is_optimised FALSE)
+  if(NOT is_short AND NOT test MATCHES "${outside_the_core}")
+    set(is_optimised TRUE)
+  endif()
   set(${variable} TRUE)
-  if((JOINERY_TEST_PART STREQUAL "generated" AND is_short)
-      OR (JOINERY_SANITIZE AND NOT is_short AND NOT test IN_LIST sampled_tests))
+  if((JOINERY_TEST_PART STREQUAL "generated" AND NOT is_optimised)
+      OR (JOINERY_SANITIZE AND is_optimised AND NOT test IN_LIST sampled_tests))
     set(${variable} FALSE)
   endif()
   return(PROPAGATE ${variable})
+endfunction()
+
+# joinery_size_in_ci(<module> <name>): sets the test's share of cases, unless it is the build's.
+function(joinery_size_in_ci module name)
+  joinery_is_short(is_short ${module}/${name})
+  if(is_short)
+    joinery_divide_cases(${module}.${name} 1)
+  elseif("${module}/" MATCHES "${outside_the_core}")
+    joinery_divide_cases(${module}.${name} 20)
+  endif()
 endfunction()

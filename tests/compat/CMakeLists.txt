@@ -46,6 +46,10 @@ else()
     tests/compat/write_totals.hpp)
 endif()
 
+if(JOINERY_CI)
+  return()
+endif()
+
 # One application in three versions, and a cluster of them.
 set(programs)
 foreach(version 1 2 3)

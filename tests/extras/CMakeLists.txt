@@ -1,19 +1,20 @@
 # SPDX-License-Identifier: Apache-2.0
 include(units.cmake)
 
-# joinery_extra(<unit> <name> <library>... [QUICK] [THREADS] [OPTIMISED] [ONLY <part>]
-#               [WITH <file>...] [PAGE <page>])
+# joinery_extra(<unit> <name> <library>... [QUICK] [CI] [THREADS] [OPTIMISED]
+#               [ONLY <part>] [WITH <file>...] [PAGE <page>])
 # The test extras.<name>, of <folder>/<name>_test.cpp in the program joinery_extras_<unit>. A library
 # is `zlib` for joinery::zlib. The test is in the JOINERY_TEST_PART `all`, and in `generated` if the
 # file has generated cases.
 #   QUICK      also without JOINERY_ALL_TESTS
+#   CI         under ASan in CI, which leaves out other tests with a server's library or with ONLY
 #   THREADS    also in `threads`, for ThreadSanitizer
 #   OPTIMISED  also in `generated`
 #   ONLY       in that part, instead of under sanitizers
 #   WITH       further files, whose cases share a server with the first
 #   PAGE       the file includes the examples of docs/*/<page>.md
 function(joinery_extra unit name)
-  cmake_parse_arguments(PARSE_ARGV 2 arg "QUICK;THREADS;OPTIMISED" "ONLY;PAGE" "WITH")
+  cmake_parse_arguments(PARSE_ARGV 2 arg "QUICK;CI;THREADS;OPTIMISED" "ONLY;PAGE" "WITH")
   file(GLOB_RECURSE file ${name}_test.cpp)
   file(GLOB_RECURSE files RELATIVE "${CMAKE_CURRENT_SOURCE_DIR}" ${name}_test.cpp ${arg_WITH})
   set(listed ${listed} ${files} PARENT_SCOPE)
@@ -26,7 +27,12 @@ function(joinery_extra unit name)
   endif()
 
   set(parts ${arg_ONLY})
-  if(NOT arg_ONLY OR NOT JOINERY_SANITIZE)
+  if(JOINERY_CI)
+    set(parts)
+    if(arg_CI OR NOT (arg_ONLY OR libraries MATCHES "etcd|kafka|nats|postgres|redis|s3"))
+      set(parts all)
+    endif()
+  elseif(NOT arg_ONLY OR NOT JOINERY_SANITIZE)
     list(APPEND parts all)
   endif()
   if(arg_THREADS)
@@ -104,7 +110,7 @@ joinery_extra(jobs files QUICK THREADS)
 joinery_extra(jobs formats simdjson zlib)
 joinery_extra(jobs job THREADS)
 joinery_extra(jobs job_archive postgres s3 THREADS)
-joinery_extra(jobs kafka_broker kafka
+joinery_extra(jobs kafka_broker kafka CI
   WITH kafka_pushed_source_test.cpp kafka_sink_broker_test.cpp kafka_sink_sharing_test.cpp
     kafka_slow_test.cpp)
 joinery_extra(jobs kafka_failover kafka) # it runs the job of kafka_broker_test.cpp
@@ -118,15 +124,15 @@ joinery_extra(jobs logs_writers zlib)
 joinery_extra(jobs nats_loss nats)
 joinery_extra(jobs nats_reconnect nats)
 joinery_extra(jobs nats_source nats THREADS)
-joinery_extra(jobs postgres_sink postgres)
-joinery_extra(jobs process_message kafka kafka_cpp)
+joinery_extra(jobs postgres_sink postgres CI)
+joinery_extra(jobs process_message kafka kafka_cpp CI)
 joinery_extra(jobs server_logs simdjson)
 joinery_extra(jobs shared_worker THREADS)
 joinery_extra(jobs sqlite_sink sqlite)
 joinery_extra(jobs text_files zlib THREADS)
 
 joinery_extra(stores adapters cctz curl etcd kafka nats postgres redis rocksdb s3 sodium sqlite
-  zstd ONLY generated)
+  zstd CI ONLY generated)
 joinery_extra(stores curl_transport curl)
 joinery_extra(stores etcd_cells etcd)
 joinery_extra(stores keeper sqlite THREADS)
@@ -135,7 +141,7 @@ joinery_extra(stores lost_disks s3 sqlite ONLY programs)
 joinery_extra(stores pool THREADS)
 joinery_extra(stores pool_postgres postgres)
 joinery_extra(stores postgres postgres)
-joinery_extra(stores postgres_cells postgres)
+joinery_extra(stores postgres_cells postgres CI)
 joinery_extra(stores postgres_operations postgres)
 joinery_extra(stores records)
 joinery_extra(stores records_churn)
@@ -188,7 +194,7 @@ endforeach()
 # A broker takes long to start, so its test also runs the example that needs one.
 if(TARGET joinery_extras_jobs AND joinery_kafka_FOUND AND joinery_kafka_cpp_FOUND)
   set(consumer joinery_example_11_existing_consumer)
-  if(NOT JOINERY_EXAMPLES)
+  if(NOT JOINERY_EXAMPLES OR JOINERY_CI)
     add_executable(${consumer} "${PROJECT_SOURCE_DIR}/examples/11_existing_consumer.cpp")
     target_link_libraries(${consumer} PRIVATE
       joinery::asio joinery::kafka joinery_kafka_cpp joinery_dev)
@@ -204,7 +210,7 @@ if(JOINERY_SANITIZE OR NOT JOINERY_ALL_TESTS OR NOT JOINERY_TEST_PART MATCHES "^
   return()
 endif()
 add_subdirectory(runs)
-if(NOT JOINERY_EXAMPLES)
+if(NOT JOINERY_EXAMPLES OR JOINERY_CI)
   return()
 endif()
 

@@ -39,10 +39,18 @@ set_tests_properties(fuzz.seeds PROPERTIES LABELS fuzz FIXTURES_SETUP fuzz_seeds
 
 add_library(joinery_fuzz_main OBJECT main.cpp memory.cpp)
 target_link_libraries(joinery_fuzz_main PUBLIC joinery::joinery joinery::testing joinery_dev)
+target_compile_options(joinery_fuzz_main PUBLIC ${joinery_ci_ubsan})
+foreach(archive gossip checkpointer shards) # the cores that CI's targets call
+  target_compile_options(joinery_compiled_${archive} PRIVATE ${joinery_ci_ubsan})
+endforeach()
 add_custom_target(joinery_fuzz_all DEPENDS joinery_fuzz_seeds)
 
 # Targets that use the same code share a program and a unit.
-foreach(program decoders engines streams stores)
+set(programs decoders engines)
+if(NOT JOINERY_CI)
+  list(APPEND programs streams stores)
+endif()
+foreach(program IN LISTS programs)
   set(program joinery_fuzz_${program})
   add_executable(${program})
   set_target_properties(${program} PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0)
@@ -101,6 +109,10 @@ foreach(name receive repair transfer sweep files members recovery trace channel 
     checkpointer journal compression bundle)
   joinery_fuzz_target(engines ${name})
 endforeach()
+
+if(JOINERY_CI)
+  return()
+endif()
 
 foreach(name cuts live aggregate sinks job_archive)
   joinery_fuzz_target(streams ${name})

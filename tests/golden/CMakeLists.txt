@@ -25,10 +25,13 @@ add_executable(joinery_golden_tests golden_test.cpp attack_test.cpp)
 target_link_libraries(joinery_golden_tests PRIVATE
   joinery_golden joinery_test_main joinery_dev)
 joinery_precompile(joinery_golden_write joinery_golden_tests)
+# The linker takes an inline function from the first object that has it, so both need UBSan.
+target_compile_options(joinery_golden PRIVATE ${joinery_ci_ubsan})
+target_compile_options(joinery_golden_tests PRIVATE ${joinery_ci_ubsan})
 joinery_file_test(golden.golden joinery_golden_tests golden_test.cpp)
 joinery_file_test(golden.attack joinery_golden_tests attack_test.cpp)
 if(JOINERY_CI)
-  joinery_run_all_cases(golden.attack)
+  joinery_divide_cases(golden.attack 1)
 endif()
 
 # By the documented format alone, in another language.

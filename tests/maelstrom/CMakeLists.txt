@@ -2,7 +2,7 @@
 # Clients, a network and a checker for examples/13_maelstrom.cpp. A few runs are among the tests;
 # runs.py takes any number of them.
 find_package(Python3 3.9 COMPONENTS Interpreter)
-if(NOT JOINERY_EXAMPLES OR NOT JOINERY_ALL_TESTS OR JOINERY_SANITIZE)
+if(NOT JOINERY_EXAMPLES)
   return()
 elseif(NOT Python3_FOUND)
   joinery_skip(maelstrom.runs "it needs Python")

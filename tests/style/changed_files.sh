@@ -1,10 +1,14 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
-# Prints the files that differ from the last release, untracked ones too. Fails if git cannot tell,
-# as in a shallow clone; the caller then checks every file.
+# Usage: changed_files.sh [--since-lint]
+# Prints the files that differ from the last release, or from a commit that clang-tidy has passed,
+# untracked ones too. Fails if git cannot tell, as in a shallow clone; the caller then checks all.
 set -e
 last_release=021e3209
+last_linted=f16f7926
 
+base=$last_release
+if [ "$1" = --since-lint ]; then base=$last_linted; fi
 cd "$(dirname "$0")/../.."
-git diff --name-only --relative --diff-filter=d "$last_release" --
+git diff --name-only --relative --diff-filter=d "$base" --
 git ls-files --others --exclude-standard

@@ -8,9 +8,9 @@ list(FILTER sources EXCLUDE REGEX "^include/joinery/|^tests/(package|misuse)/") 
 file(STRINGS "${CMAKE_CURRENT_LIST_DIR}/older_files.txt" older)
 list(REMOVE_ITEM sources ${older} ${LEFT_OUT})
 
-# Tests and examples that the last release had are not read again, nor with ONLY_CHANGED its
-# headers, unless the checks have changed or git cannot tell.
-execute_process(COMMAND "${CMAKE_CURRENT_LIST_DIR}/changed_files.sh"
+# Tests and examples that have passed are not read again, nor with ONLY_CHANGED such headers, unless
+# the checks have changed or git cannot tell.
+execute_process(COMMAND "${CMAKE_CURRENT_LIST_DIR}/changed_files.sh" --since-lint
   RESULT_VARIABLE git_failed OUTPUT_VARIABLE differing ERROR_QUIET)
 string(REPLACE "\n" ";" differing "${differing}")
 

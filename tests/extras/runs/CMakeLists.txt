@@ -34,6 +34,25 @@ if(NOT Python3_FOUND OR NOT joinery_asio_FOUND)
   return()
 endif()
 
+# joinery_processor_run(<store>): the faults of scripts/demo --checkpoints.
+function(joinery_processor_run store)
+  set(test extras.runs_processor_${store})
+  if(LINUX AND joinery_sqlite_FOUND AND joinery_${store}_FOUND)
+    add_test(NAME ${test} COMMAND "${Python3_EXECUTABLE}" -B
+      "${CMAKE_CURRENT_SOURCE_DIR}/processor.py" ${store} "$<TARGET_FILE:processor>"
+      "$<$<STREQUAL:${store},s3>:$<TARGET_FILE:joinery_s3_tool>>")
+    set_tests_properties(${test} PROPERTIES
+      LABELS "extras;cluster" TIMEOUT 600 SKIP_RETURN_CODE 77)
+  else()
+    joinery_skip(${test} "it needs Linux, SQLite and joinery::${store}")
+  endif()
+endfunction()
+
+joinery_processor_run(sqlite)
+if(JOINERY_CI)
+  return()
+endif()
+
 # One run in a hundred takes minutes where syncs are slow, so they are no part of the usual tests.
 option(JOINERY_RUNS "Among the tests: real processes under random faults" OFF)
 if(NOT JOINERY_RUNS)
@@ -84,23 +103,12 @@ joinery_precompile(joinery_killed_writer)
 add_test(NAME extras.runs_killed_writer COMMAND joinery_killed_writer 5)
 set_tests_properties(extras.runs_killed_writer PROPERTIES LABELS "extras;cluster" TIMEOUT 900)
 
-# The faults of scripts/demo --checkpoints, once on each store.
 if(joinery_s3_FOUND)
   add_executable(joinery_s3_tool s3_tool.cpp)
   target_link_libraries(joinery_s3_tool PRIVATE joinery::s3 joinery_dev)
 endif()
-foreach(store sqlite postgres s3)
-  set(test extras.runs_processor_${store})
-  if(LINUX AND joinery_sqlite_FOUND AND joinery_${store}_FOUND)
-    add_test(NAME ${test} COMMAND "${Python3_EXECUTABLE}" -B
-      "${CMAKE_CURRENT_SOURCE_DIR}/processor.py" ${store} "$<TARGET_FILE:processor>"
-      "$<$<STREQUAL:${store},s3>:$<TARGET_FILE:joinery_s3_tool>>")
-    set_tests_properties(${test} PROPERTIES
-      LABELS "extras;cluster" TIMEOUT 600 SKIP_RETURN_CODE 77)
-  else()
-    joinery_skip(${test} "it needs Linux, SQLite and joinery::${store}")
-  endif()
-endforeach()
+joinery_processor_run(postgres)
+joinery_processor_run(s3)
 
 if(LINUX AND NOT missing_for_consumer AND TARGET joinery_kafka_tool
     AND Python3_VERSION VERSION_GREATER_EQUAL 3.10)
