@@ -97,15 +97,13 @@ endfunction()
 # Each NN_name.cpp is one program and one test. With NN_name.sh or NN_name.py beside it, the test is
 # the script, called with the program.
 file(GLOB sources CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/[0-9][0-9]_*.cpp")
-if(JOINERY_TESTS AND NOT JOINERY_ALL_TESTS) # those of docs/start
+if(JOINERY_TESTS AND (JOINERY_CI OR NOT JOINERY_ALL_TESTS)) # those of docs/start
   set(only_tutorials ON)
   if(JOINERY_SLOW_TESTS)
     list(FILTER sources INCLUDE REGEX "/(08|21|22|23)_[^/]*$")
   else()
     list(FILTER sources INCLUDE REGEX "/(08|23)_[^/]*$")
   endif()
-elseif(JOINERY_CI) # also the programs of the README and of a guide
-  list(FILTER sources INCLUDE REGEX "/(02|08|19|21|22|23)_[^/]*$")
 endif()
 list(FILTER sources EXCLUDE REGEX "/(14|25)_[^/]*$") # see below
 find_program(JOINERY_REDIS_SERVER redis-server)
@@ -150,11 +148,10 @@ foreach(source IN LISTS sources)
   set_tests_properties(examples.${name} PROPERTIES LABELS examples TIMEOUT 300)
 endforeach()
 
-if(only_tutorials AND NOT JOINERY_BROKER)
-  return()
-elseif(JOINERY_CI)
+if(JOINERY_CI) # tests/extras/runs kills its workers
   add_subdirectory(processor)
-  include(demos/checkpoints/totals.cmake)
+  return()
+elseif(only_tutorials AND NOT JOINERY_BROKER)
   return()
 endif()
 

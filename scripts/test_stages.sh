@@ -52,7 +52,8 @@ configure_release() { configure release release -DJOINERY_TEST_PART=generated "$
 build_release() { configure_release -DJOINERY_EXAMPLES=OFF && compile release all; }
 test_release() { tests release; }
 
-build_headers() { configure_with_clang programs && compile programs joinery_headers; }
+# The test headers.linked_build has one large unit, so it is built beside headers.compiled.
+build_headers() { configure_with_clang programs; }
 test_headers() { GLIBC_TUNABLES=$huge_pages tests programs -L "headers|tidy"; }
 
 # configure_group <mode of scripts/setup>: these groups are in the build of the stage programs.

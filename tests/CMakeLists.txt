@@ -61,12 +61,19 @@ if(JOINERY_CI AND JOINERY_TEST_PART STREQUAL "generated")
   return()
 endif()
 
-if(NOT JOINERY_ALL_TESTS)
+if(NOT JOINERY_ALL_TESTS) # nothing uses the archive of the tools
   joinery_use_archives(gossip stream checkpointer shards connectors host)
 endif()
 
 # These choose by JOINERY_TEST_PART and JOINERY_SANITIZE what they build.
 include(modules.cmake)
+option(JOINERY_FUZZ "Build the fuzz targets, with clang" OFF)
+if(NOT JOINERY_TEST_PART STREQUAL "programs")
+  add_subdirectory(golden)
+  if(JOINERY_SLOW_TESTS OR JOINERY_FUZZ)
+    add_subdirectory(fuzz) # before extras, or the build ends with one large unit on one core
+  endif()
+endif()
 if(JOINERY_ALL_TESTS)
   add_subdirectory(docs)
 endif()
@@ -79,13 +86,6 @@ add_test(NAME wire.old_xxhash COMMAND "${CMAKE_CXX_COMPILER}" -std=c++20 -fsynta
 set_tests_properties(wire.old_xxhash PROPERTIES LABELS wire
   PASS_REGULAR_EXPRESSION "Joinery needs xxHash 0.8.1")
 
-option(JOINERY_FUZZ "Build the fuzz targets, with clang" OFF)
-if(NOT JOINERY_TEST_PART STREQUAL "programs")
-  add_subdirectory(golden)
-  if(JOINERY_SLOW_TESTS OR JOINERY_FUZZ)
-    add_subdirectory(fuzz)
-  endif()
-endif()
 if(JOINERY_TEST_PART STREQUAL "generated")
   return()
 endif()

@@ -116,7 +116,7 @@ endforeach()
 # Simulations spend most of their time in the engine. Its optimised code comes first, so that the
 # linker prefers it to the unoptimised copies of its inline functions.
 if(JOINERY_SANITIZE MATCHES "address" AND TARGET joinery_gossip_tests)
-  target_compile_options(joinery_compiled_gossip PRIVATE -O1)
+  target_compile_options(joinery_compiled_gossip PRIVATE -O1 ${joinery_ci_ubsan})
   foreach(program joinery_gossip_tests joinery_shards_tests joinery_stream_tests)
     if(TARGET ${program})
       target_link_options(${program} BEFORE PRIVATE $<TARGET_OBJECTS:joinery_compiled_gossip>)

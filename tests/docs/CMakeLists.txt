@@ -16,6 +16,8 @@ function(joinery_page unit page)
     joinery_skip(docs.${page} "it needs ${missing}")
     set_property(GLOBAL APPEND PROPERTY JOINERY_LEFT_OUT "tests/docs/${page}_examples.cpp")
     return()
+  elseif(JOINERY_CI)
+    return()
   endif()
   joinery_unit_file(docs.${page} joinery_docs_${unit} ${page}_examples.cpp "*/${page}_examples.*"
     ${arg_UNPARSED_ARGUMENTS})

@@ -7,7 +7,7 @@ include(units.cmake)
 # is `zlib` for joinery::zlib. The test is in the JOINERY_TEST_PART `all`, and in `generated` if the
 # file has generated cases.
 #   QUICK      also without JOINERY_ALL_TESTS
-#   CI         under ASan in CI, which leaves out other tests with a server's library or with ONLY
+#   CI         under ASan in CI, even with ONLY, with a server's client, or in the unit `jobs`
 #   THREADS    also in `threads`, for ThreadSanitizer
 #   OPTIMISED  also in `generated`
 #   ONLY       in that part, instead of under sanitizers
@@ -29,7 +29,8 @@ function(joinery_extra unit name)
   set(parts ${arg_ONLY})
   if(JOINERY_CI)
     set(parts)
-    if(arg_CI OR NOT (arg_ONLY OR libraries MATCHES "etcd|kafka|nats|postgres|redis|s3"))
+    set(clients "etcd|kafka|nats|postgres|redis|s3")
+    if(arg_CI OR NOT (arg_ONLY OR libraries MATCHES "${clients}" OR unit STREQUAL "jobs"))
       set(parts all)
     endif()
   elseif(NOT arg_ONLY OR NOT JOINERY_SANITIZE)
@@ -107,10 +108,10 @@ joinery_extra(runtime tool)
 joinery_extra(jobs field_scan simdjson)
 joinery_extra(jobs file_sink THREADS)
 joinery_extra(jobs files QUICK THREADS)
-joinery_extra(jobs formats simdjson zlib)
+joinery_extra(jobs formats simdjson zlib CI)
 joinery_extra(jobs job THREADS)
 joinery_extra(jobs job_archive postgres s3 THREADS)
-joinery_extra(jobs kafka_broker kafka CI
+joinery_extra(jobs kafka_broker kafka
   WITH kafka_pushed_source_test.cpp kafka_sink_broker_test.cpp kafka_sink_sharing_test.cpp
     kafka_slow_test.cpp)
 joinery_extra(jobs kafka_failover kafka) # it runs the job of kafka_broker_test.cpp
@@ -125,10 +126,10 @@ joinery_extra(jobs nats_loss nats)
 joinery_extra(jobs nats_reconnect nats)
 joinery_extra(jobs nats_source nats THREADS)
 joinery_extra(jobs postgres_sink postgres CI)
-joinery_extra(jobs process_message kafka kafka_cpp CI)
+joinery_extra(jobs process_message kafka kafka_cpp)
 joinery_extra(jobs server_logs simdjson)
 joinery_extra(jobs shared_worker THREADS)
-joinery_extra(jobs sqlite_sink sqlite)
+joinery_extra(jobs sqlite_sink sqlite CI)
 joinery_extra(jobs text_files zlib THREADS)
 
 joinery_extra(stores adapters cctz curl etcd kafka nats postgres redis rocksdb s3 sodium sqlite
@@ -192,9 +193,9 @@ foreach(name adapters etcd_cells kafka_broker kafka_failover lost_disks postgres
 endforeach()
 
 # A broker takes long to start, so its test also runs the example that needs one.
-if(TARGET joinery_extras_jobs AND joinery_kafka_FOUND AND joinery_kafka_cpp_FOUND)
+if(TARGET joinery_extras_jobs AND NOT JOINERY_CI AND joinery_kafka_FOUND AND joinery_kafka_cpp_FOUND)
   set(consumer joinery_example_11_existing_consumer)
-  if(NOT JOINERY_EXAMPLES OR JOINERY_CI)
+  if(NOT JOINERY_EXAMPLES)
     add_executable(${consumer} "${PROJECT_SOURCE_DIR}/examples/11_existing_consumer.cpp")
     target_link_libraries(${consumer} PRIVATE
       joinery::asio joinery::kafka joinery_kafka_cpp joinery_dev)

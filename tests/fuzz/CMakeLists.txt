@@ -40,9 +40,6 @@ set_tests_properties(fuzz.seeds PROPERTIES LABELS fuzz FIXTURES_SETUP fuzz_seeds
 add_library(joinery_fuzz_main OBJECT main.cpp memory.cpp)
 target_link_libraries(joinery_fuzz_main PUBLIC joinery::joinery joinery::testing joinery_dev)
 target_compile_options(joinery_fuzz_main PUBLIC ${joinery_ci_ubsan})
-foreach(archive gossip checkpointer shards) # the cores that CI's targets call
-  target_compile_options(joinery_compiled_${archive} PRIVATE ${joinery_ci_ubsan})
-endforeach()
 add_custom_target(joinery_fuzz_all DEPENDS joinery_fuzz_seeds)
 
 # Targets that use the same code share a program and a unit.

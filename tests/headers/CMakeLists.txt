@@ -44,7 +44,7 @@ add_test(NAME headers.linked_build
   COMMAND "${CMAKE_COMMAND}" --build "${CMAKE_BINARY_DIR}" --target joinery_headers)
 add_test(NAME headers.linked COMMAND joinery_headers)
 add_test(NAME headers.early COMMAND joinery_headers_early)
-set_tests_properties(headers.linked_build PROPERTIES FIXTURES_SETUP headers_linked RUN_SERIAL ON)
+set_tests_properties(headers.linked_build PROPERTIES FIXTURES_SETUP headers_linked)
 set_tests_properties(headers.linked headers.early PROPERTIES FIXTURES_REQUIRED headers_linked)
 
 separate_arguments(flags NATIVE_COMMAND "${CMAKE_CXX_FLAGS}")

@@ -32,9 +32,6 @@ add_test(NAME examples.26_totals_test COMMAND ${program}_test)
 set_tests_properties(examples.26_totals_test PROPERTIES LABELS examples TIMEOUT 60)
 
 joinery_tutorial(26_totals first-consumer curl sqlite3)
-if(JOINERY_CI)
-  return()
-endif()
 
 find_package(Python3 3.9 COMPONENTS Interpreter)
 if(NOT Python3_FOUND)
