@@ -59,7 +59,7 @@ function(joinery_live_example target source)
   endif()
 endfunction()
 
-# joinery_tutorial(<example> <page> [<tool>]): its test runs the commands of docs/start/<page>.md.
+# joinery_tutorial(<example> <page> [<tool>]): its test runs the commands of the page.
 function(joinery_tutorial name page)
   foreach(tool python3 ${ARGN})
     find_program(path_of_${tool} ${tool} NO_CACHE)
@@ -70,14 +70,14 @@ function(joinery_tutorial name page)
   endforeach()
   add_test(NAME examples.${name}
     COMMAND "${path_of_python3}" "${PROJECT_SOURCE_DIR}/tests/docs/tutorial.py"
-      "${PROJECT_SOURCE_DIR}/docs/start/${page}.md" $<TARGET_FILE:joinery_example_${name}>)
+      "${PROJECT_SOURCE_DIR}/${page}" $<TARGET_FILE:joinery_example_${name}>)
   set_tests_properties(examples.${name} PROPERTIES LABELS examples TIMEOUT 300)
 endfunction()
-set(tutorial_of_08_two_engines first-steps)
-set(tutorial_of_19_gossiped_checkpoints ../guides/checkpoints)
-set(tutorial_of_21_guest_list first-service curl)
-set(tutorial_of_22_sales_job first-job sqlite3)
-set(tutorial_of_23_checkpointer checkpoint-aggregation)
+set(tutorial_of_08_two_engines docs/start/first-steps.md)
+set(tutorial_of_19_gossiped_checkpoints docs/guides/checkpoints.md)
+set(tutorial_of_21_guest_list docs/start/first-service.md curl)
+set(tutorial_of_22_sales_job docs/start/first-job.md sqlite3)
+set(tutorial_of_23_checkpointer docs/start/checkpoint-aggregation.md)
 
 # joinery_browser_test(<example>): its test is <example>.py, called with the program and a browser.
 function(joinery_browser_test name)
@@ -97,7 +97,7 @@ endfunction()
 # Each NN_name.cpp is one program and one test. With NN_name.sh or NN_name.py beside it, the test is
 # the script, called with the program.
 file(GLOB sources CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/[0-9][0-9]_*.cpp")
-if(JOINERY_TESTS AND (JOINERY_CI OR NOT JOINERY_ALL_TESTS)) # those of docs/start
+if(JOINERY_TESTS AND (JOINERY_CI OR NOT JOINERY_ALL_TESTS)) # those of the tutorials
   set(only_tutorials ON)
   if(JOINERY_SLOW_TESTS)
     list(FILTER sources INCLUDE REGEX "/(08|21|22|23)_[^/]*$")

@@ -2,6 +2,10 @@
 cmake_minimum_required(VERSION 3.25)
 # Makes a test case of each C++ block of a page, named after the last heading before it, with the
 # fixture `surroundings`. With -DPROGRAMS=ON the blocks are the namespaces example_1, example_2, ...
+#
+# It takes the blocks of NAME. Blocks have the page's name, until a line `<!-- examples: cache -->`
+# gives those after it another. So the sections of a page can have different fixtures.
+cmake_path(GET PAGE STEM current)
 file(READ "${PAGE}" text)
 string(REPLACE ";" "\\;" text "${text}")
 # A list is not split inside brackets, so they are other characters meanwhile.
@@ -19,7 +23,9 @@ foreach(line IN LISTS lines)
     string(APPEND made "}\n")
   elseif(inside)
     string(APPEND made "${line}\n")
-  elseif(line STREQUAL "```cpp")
+  elseif(line MATCHES "^<!-- examples: (.*) -->$")
+    set(current "${CMAKE_MATCH_1}")
+  elseif(line STREQUAL "```cpp" AND current STREQUAL NAME)
     set(inside ON)
     math(EXPR count "${count} + 1")
     if(PROGRAMS)
@@ -32,6 +38,9 @@ foreach(line IN LISTS lines)
     set(heading "${CMAKE_MATCH_1}")
   endif()
 endforeach()
+if(count EQUAL 0)
+  message(FATAL_ERROR "${PAGE} has no C++ block of the name ${NAME}")
+endif()
 string(REPLACE "${open}" "[" made "${made}")
 string(REPLACE "${close}" "]" made "${made}")
 file(WRITE "${OUT}" "${made}#pragma pop_macro(\"assert\")\n")

@@ -12,7 +12,7 @@ include(units.cmake)
 #   OPTIMISED  also in `generated`
 #   ONLY       in that part, instead of under sanitizers
 #   WITH       further files, whose cases share a server with the first
-#   PAGE       the file includes the examples of docs/*/<page>.md
+#   PAGE       the file includes the C++ blocks of this page
 function(joinery_extra unit name)
   cmake_parse_arguments(PARSE_ARGV 2 arg "QUICK;CI;THREADS;OPTIMISED" "ONLY;PAGE" "WITH")
   file(GLOB_RECURSE file ${name}_test.cpp)
@@ -56,12 +56,13 @@ function(joinery_extra unit name)
 
   list(JOIN files ",*/" filter)
   if(arg_PAGE)
-    string(APPEND filter ",*/${arg_PAGE}_examples.inc")
+    cmake_path(GET arg_PAGE STEM examples)
+    string(APPEND filter ",*/${examples}_examples.inc")
   endif()
   joinery_unit_file(extras.${name} joinery_extras_${unit} "${files}" "*/${filter}" ${libraries})
   joinery_check_cases(extras.${name} "${file}")
   if(arg_PAGE)
-    joinery_examples_of(${arg_PAGE} joinery_extras_${unit})
+    joinery_examples_of(${examples} ${arg_PAGE} joinery_extras_${unit})
   endif()
 endfunction()
 
@@ -156,7 +157,8 @@ joinery_extra(stores sharing curl sodium sqlite zlib zstd THREADS)
 joinery_extra(stores slow_links curl etcd postgres redis)
 joinery_extra(stores sqlite sqlite)
 joinery_extra(stores sqlite_cells sqlite)
-joinery_extra(stores store_operations curl postgres sodium sqlite THREADS PAGE monitor)
+joinery_extra(stores store_operations curl postgres sodium sqlite THREADS
+  PAGE docs/operate/monitor.md)
 joinery_extra(stores work_queue postgres redis)
 joinery_extra(stores zstd_compressor zstd)
 

@@ -23,15 +23,15 @@ function(joinery_unit_file test program file filter)
     FAIL_REGULAR_EXPRESSION "test cases: +0 \\|")
 endfunction()
 
-# joinery_examples_of(<page> <target> <option of extract.cmake>...): the target can include
-# <page>_examples.inc, which has the C++ blocks of docs/*/<page>.md.
-function(joinery_examples_of page target)
-  file(GLOB text "${PROJECT_SOURCE_DIR}/docs/*/${page}.md")
-  list(GET text -1 text) # of pages with one name, the reference has the examples
+# joinery_examples_of(<name> <page> <target> <option of extract.cmake>...): the target can include
+# <name>_examples.inc, which has the C++ blocks of that name in the page.
+function(joinery_examples_of name page target)
+  set(text "${PROJECT_SOURCE_DIR}/${page}")
   set(script "${PROJECT_SOURCE_DIR}/tests/docs/extract.cmake")
-  set(examples "${CMAKE_CURRENT_BINARY_DIR}/${page}_examples.inc")
+  set(examples "${CMAKE_CURRENT_BINARY_DIR}/${name}_examples.inc")
   add_custom_command(OUTPUT "${examples}" DEPENDS "${text}" "${script}"
-    COMMAND "${CMAKE_COMMAND}" "-DPAGE=${text}" "-DOUT=${examples}" ${ARGN} -P "${script}")
+    COMMAND "${CMAKE_COMMAND}" "-DPAGE=${text}" "-DNAME=${name}" "-DOUT=${examples}" ${ARGN}
+      -P "${script}")
   target_sources(${target} PRIVATE "${examples}")
   target_include_directories(${target} PRIVATE "${CMAKE_CURRENT_BINARY_DIR}")
 endfunction()
