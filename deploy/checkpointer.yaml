@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # Three workers of a stream processor with extras::shared_checkpointer. They need no persistent
-# volume, since the state is in the store. See docs/operate/checkpointer-runbook.md.
+# volume, since the state is in the store. See docs/checkpointer/runbook.md.
 # tests/deploy/checkpointer_rollout.py plays these rules with processes; no container has run.
 apiVersion: v1
 kind: Service

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# Three members of examples/service. See docs/operate/deploy.md.
+# Three members of examples/service. See docs/extras/deploy.md.
 # tests/deploy/spread.py checks where Kubernetes places the pods; their containers have not run.
 apiVersion: v1
 kind: Service

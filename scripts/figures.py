@@ -356,7 +356,7 @@ README: Tables = {
 }
 
 PAGES = {
-    "docs/concepts/performance.md": (
+    "docs/performance.md": (
         GOSSIP | CHECKPOINTER | KEYED_STATE | CRDTS | JOBS | REPLICAS | SHARDS | STORAGE | COMPILING
     ),
     "README.md": README,

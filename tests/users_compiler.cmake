@@ -4,7 +4,7 @@
 find_package(Python3 3.9 COMPONENTS Interpreter)
 if(Python3_FOUND)
   add_test(NAME docs.first_steps_as_typed COMMAND "${Python3_EXECUTABLE}" -B
-    "${CMAKE_CURRENT_SOURCE_DIR}/docs/tutorial.py" "${PROJECT_SOURCE_DIR}/docs/start/first-steps.md")
+    "${CMAKE_CURRENT_SOURCE_DIR}/docs/tutorial.py" "${PROJECT_SOURCE_DIR}/docs/core/first-steps.md")
   set_tests_properties(docs.first_steps_as_typed PROPERTIES
     LABELS docs TIMEOUT 300 PROCESSORS 2 COST 100)
 else()

@@ -1,6 +1,6 @@
 <?xml version="1.0" encoding="UTF-8"?>
 <!-- SPDX-License-Identifier: Apache-2.0 -->
-<!-- See docs/reference/flink.md. The tests need C++ programs, so bindings/flink/test runs them. -->
+<!-- See docs/extras/flink.md. The tests need C++ programs, so bindings/flink/test runs them. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>joinery</groupId>

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# The files of deploy/, and the procedures of docs/operate.
+# The files of deploy/, and the procedures of the runbooks.
 find_package(Python3 3.9 COMPONENTS Interpreter)
 find_program(JOINERY_PROMTOOL promtool)
 find_program(JOINERY_PROMETHEUS prometheus)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""runbook.py SERVICE: the procedures of docs/operate, one after the other, on real processes.
+"""runbook.py SERVICE: the procedures of the runbooks, one after the other, on real processes.
 No acknowledged write may be lost."""
 import os
 import shutil

@@ -15,7 +15,7 @@ from cluster import Cluster, Event, Worker
 from members import DEPLOY, ask, free_addresses
 from sequential import count_words, files_in
 
-INPUT = DEPLOY.parent / "docs/reference"
+INPUT = DEPLOY.parent / "docs/extras"
 RATE = sum(path.stat().st_size for path in files_in(INPUT)) // 2000  # it outlasts any test
 
 

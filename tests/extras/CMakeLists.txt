@@ -158,7 +158,7 @@ joinery_extra(stores slow_links curl etcd postgres redis)
 joinery_extra(stores sqlite sqlite)
 joinery_extra(stores sqlite_cells sqlite)
 joinery_extra(stores store_operations curl postgres sodium sqlite THREADS
-  PAGE docs/operate/monitor.md)
+  PAGE docs/extras/monitor.md)
 joinery_extra(stores work_queue postgres redis)
 joinery_extra(stores zstd_compressor zstd)
 

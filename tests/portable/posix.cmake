@@ -32,7 +32,7 @@ list(JOIN emulator " " emulate)
 file(GENERATE OUTPUT "${starter}"
   CONTENT "#!/bin/sh\nexec ${emulate} '$<TARGET_FILE:service>' \"$@\"\n"
   FILE_PERMISSIONS OWNER_READ OWNER_WRITE OWNER_EXECUTE)
-run(service python3 -B "${root}/tests/docs/tutorial.py" "${root}/docs/start/first-service.md"
+run(service python3 -B "${root}/tests/docs/tutorial.py" "${root}/docs/extras/first-service.md"
   "${starter}")
 
 if(cluster IN_LIST parts)

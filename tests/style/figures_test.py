@@ -11,7 +11,7 @@ import unittest
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-PAGES = ("README.md", "docs/concepts/performance.md", "docs/pictures/performance.svg")
+PAGES = ("README.md", "docs/performance.md", "docs/pictures/performance.svg")
 
 
 def literals():

@@ -31,7 +31,7 @@ target_compile_options(${program}_test PRIVATE -O0)
 add_test(NAME examples.26_totals_test COMMAND ${program}_test)
 set_tests_properties(examples.26_totals_test PROPERTIES LABELS examples TIMEOUT 60)
 
-joinery_tutorial(26_totals docs/start/first-consumer.md curl sqlite3)
+joinery_tutorial(26_totals docs/checkpointer/first-consumer.md curl sqlite3)
 
 find_package(Python3 3.9 COMPONENTS Interpreter)
 if(NOT Python3_FOUND)

@@ -51,7 +51,7 @@ def main() -> int:
     given = parser.parse_args()
 
     demo = [sys.executable, "-B", str(ROOT / "examples/demos/checkpoints/demo.py"),
-            given.processor, str(ROOT / "docs/reference")]
+            given.processor, str(ROOT / "docs/extras")]
     with store_options(given.store, given.s3_tool) as store:
         with ThreadPoolExecutor(given.parallel) as pool:
             right = sum(pool.map(lambda seed: run(demo + store, seed), range(1, given.runs + 1)))

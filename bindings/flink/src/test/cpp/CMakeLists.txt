@@ -8,7 +8,7 @@ add_compile_options(-Wall -Wextra -Wpedantic -Wconversion -Wshadow -Werror)
 joinery_add_job(words words.cpp)
 target_link_libraries(words PRIVATE joinery::compiled_stream)
 
-set(page "${CMAKE_CURRENT_SOURCE_DIR}/../../../../../docs/reference/flink.md")
+set(page "${CMAKE_CURRENT_SOURCE_DIR}/../../../../../docs/extras/flink.md")
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS "${page}")
 file(READ "${page}" text)
 string(REGEX MATCH "```cpp\n([^`]+)```" example "${text}")
