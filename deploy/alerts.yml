@@ -10,7 +10,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: A member does not answer Prometheus
-          runbook: docs/operate/replica-runbook.md#a-member-is-down
+          runbook: docs/extras/replica-runbook.md#a-member-is-down
       # A target that discovery has dropped has no series `up`, not one of 0.
       - alert: JoineryMemberMissing
         expr: count by (job) (up{job=~"joinery.*"}) < max by (job) (joinery_expected_members)
@@ -18,7 +18,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: A cluster has fewer members than --expect
-          runbook: docs/operate/replica-runbook.md#a-member-is-missing
+          runbook: docs/extras/replica-runbook.md#a-member-is-missing
       # For clusters whose --expect is lower than their size, or unset. A size counts once it has
       # lasted for 30 minutes, which the extra pod of a rollout does not.
       - alert: JoineryClusterShrank
@@ -30,7 +30,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: A cluster has fewer members than it had
-          runbook: docs/operate/replica-runbook.md#a-member-is-missing
+          runbook: docs/extras/replica-runbook.md#a-member-is-missing
       - alert: JoineryClusterGone
         expr: >-
           count by (job) (max_over_time(up{job=~"joinery.*"}[1d])) unless count by (job) (up)
@@ -39,7 +39,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: Prometheus finds no member of a cluster
-          runbook: docs/operate/replica-runbook.md#a-member-is-missing
+          runbook: docs/extras/replica-runbook.md#a-member-is-missing
       - alert: JoineryPartitioned
         expr: >-
           joinery_gossip_members{status="alive"} + 1
@@ -48,49 +48,49 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: A member sees fewer members than are running
-          runbook: docs/operate/replica-runbook.md#partitions
+          runbook: docs/extras/replica-runbook.md#partitions
       - alert: JoineryNoMajority
         expr: joinery_gossip_replica_majority_overdue == 1
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: Writes of a member reach no majority
-          runbook: docs/operate/replica-runbook.md#partitions
+          runbook: docs/extras/replica-runbook.md#partitions
       - alert: JoineryStoreFailing
         expr: joinery_gossip_replica_store_failing == 1
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: The disk of a member refuses writes
-          runbook: docs/operate/replica-runbook.md#a-full-or-lost-disk
+          runbook: docs/extras/replica-runbook.md#a-full-or-lost-disk
       - alert: JoineryStoreSlow
         expr: joinery_gossip_replica_unstored_entries > 1000
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: The disk of a member does not keep up
-          runbook: docs/operate/replica-runbook.md#a-full-or-lost-disk
+          runbook: docs/extras/replica-runbook.md#a-full-or-lost-disk
       - alert: JoineryNotCaughtUp
         expr: joinery_gossip_replica_caught_up == 0
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: A member has not caught up since its start
-          runbook: docs/operate/replica-runbook.md#a-member-is-not-ready
+          runbook: docs/extras/replica-runbook.md#a-member-is-not-ready
       - alert: JoineryClockAhead
         expr: rate(joinery_gossip_refused_total{reason="clock"}[5m]) > 0
         for: 1m
         labels: {severity: warning}
         annotations:
           summary: A member refuses stamps from the future
-          runbook: docs/operate/replica-runbook.md#a-wrong-clock
+          runbook: docs/extras/replica-runbook.md#a-wrong-clock
       - alert: JoineryStampsAhead
         expr: joinery_gossip_replica_stamps_ahead == 1
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: A member's state has stamps in the future
-          runbook: docs/operate/replica-runbook.md#a-wrong-clock
+          runbook: docs/extras/replica-runbook.md#a-wrong-clock
       - alert: JoineryDatagramsRefused
         expr: >-
           rate(joinery_gossip_refused_total{reason=~"foreign|old_secret|malformed|unsupported"}[5m]) > 0
@@ -98,21 +98,21 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: A member keeps refusing datagrams
-          runbook: docs/reference/metrics.md#gossip-and-replicas
+          runbook: docs/extras/metrics.md#gossip-and-replicas
       - alert: JoineryReplicationLag
         expr: joinery_gossip_lag_deltas > 1000
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: A member stays behind a peer
-          runbook: docs/reference/metrics.md#gossip-and-replicas
+          runbook: docs/extras/metrics.md#gossip-and-replicas
       - alert: JoineryOverloaded
         expr: joinery_gossip_health > 2
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: A member is overloaded or loses datagrams
-          runbook: docs/reference/metrics.md#gossip-and-replicas
+          runbook: docs/extras/metrics.md#gossip-and-replicas
       # increase() misses what was counted before the first scrape.
       - alert: JoineryValueTooLarge
         expr: >-
@@ -122,7 +122,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: A value is too large to be replicated
-          runbook: docs/operate/deploy.md#size
+          runbook: docs/extras/deploy.md#size
       - alert: JoineryOutOfMemory
         expr: >-
           increase(joinery_gossip_out_of_memory_total[30m]) > 0
@@ -131,27 +131,27 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: A member has run out of memory
-          runbook: docs/operate/deploy.md#size
+          runbook: docs/extras/deploy.md#size
       - alert: JoineryManyReplicaIds
         expr: max by (job) (joinery_gossip_replica_ids) > 20 * count by (job) (up)
         for: 15m
         labels: {severity: warning}
         annotations:
           summary: Replaced members have left many replica ids in the state
-          runbook: docs/operate/churn.md#too-many-ids
+          runbook: docs/extras/churn.md#too-many-ids
       - alert: JoineryPartitionStopped
         expr: max by (job, partition) (joinery_job_partition_stopped{topic=""}) == 1
         labels: {severity: critical}
         annotations:
           summary: A partition of a job has stopped
-          runbook: docs/operate/job-runbook.md#a-partition-has-stopped
+          runbook: docs/extras/job-runbook.md#a-partition-has-stopped
       - alert: JoineryJobStateLost
         expr: joinery_job_waits{reason="state_lost"} > 0
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: A job cannot continue without an operator
-          runbook: docs/operate/job-runbook.md#a-job-waits
+          runbook: docs/extras/job-runbook.md#a-job-waits
       # The other reasons have alerts of their own.
       - alert: JoineryJobWaits
         expr: joinery_job_waits{reason!~"state_lost|stopped|window"} > 0
@@ -159,7 +159,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: A worker of a job keeps waiting
-          runbook: docs/operate/job-runbook.md#a-job-waits
+          runbook: docs/extras/job-runbook.md#a-job-waits
       # Every worker reports the whole count, and one that starts reports 0 until it has heard the
       # others. increase() would take that for new dead letters. No earlier count is one of 0.
       - alert: JoineryDeadLetters
@@ -171,7 +171,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: A live job has new dead letters
-          runbook: docs/operate/job-runbook.md#dead-letters
+          runbook: docs/extras/job-runbook.md#dead-letters
       - alert: JoineryWindowWaits
         expr: >-
           max by (job, partition) (joinery_job_holds_window) == 1
@@ -180,28 +180,28 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: A partition holds up the windows of a live job
-          runbook: docs/operate/job-runbook.md#a-window-waits
+          runbook: docs/extras/job-runbook.md#a-window-waits
       - alert: JoineryShardsUnavailable
         expr: max by (job) (joinery_shards_unavailable) > 0
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: Shards have no live owner or no complete copy
-          runbook: docs/operate/shard-runbook.md#shards-are-unavailable-or-partial
+          runbook: docs/extras/shard-runbook.md#shards-are-unavailable-or-partial
       - alert: JoineryShardsDiskBehind
         expr: joinery_shards_disk_behind == 1
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: A member declines writes, since its disk is full or slow
-          runbook: docs/operate/shard-runbook.md#writes-fail-or-lag
+          runbook: docs/extras/shard-runbook.md#writes-fail-or-lag
       - alert: JoineryShardsNotFounded
         expr: joinery_shards_founded == 0
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: A member waits for the founding of its cluster
-          runbook: docs/operate/shard-runbook.md#the-cluster-does-not-form
+          runbook: docs/extras/shard-runbook.md#the-cluster-does-not-form
       - alert: JoineryShardsPartial
         expr: >-
           joinery_shards_partial > 0 and delta(joinery_shards_partial[5m]) >= 0
@@ -210,7 +210,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: Partial copies do not become complete
-          runbook: docs/operate/shard-runbook.md#shards-are-unavailable-or-partial
+          runbook: docs/extras/shard-runbook.md#shards-are-unavailable-or-partial
       - alert: JoineryShardsLag
         expr: >-
           max by (job, member) (joinery_shards_lag_seconds and joinery_shards_member_reachable == 1)
@@ -219,7 +219,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: A reachable owner stays behind
-          runbook: docs/operate/shard-runbook.md#writes-fail-or-lag
+          runbook: docs/extras/shard-runbook.md#writes-fail-or-lag
       - alert: JoineryShardsWritesFail
         expr: >-
           sum by (job) (rate(joinery_shards_writes_total{outcome=~"refused|unknown"}[5m]))
@@ -228,14 +228,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: More than 1 % of the writes are refused or unknown
-          runbook: docs/operate/shard-runbook.md#writes-fail-or-lag
+          runbook: docs/extras/shard-runbook.md#writes-fail-or-lag
       - alert: JoineryShardsZonesUnequal
         expr: max by (job) (joinery_shards_zones_unequal) == 1
         for: 20m
         labels: {severity: warning}
         annotations:
           summary: The zones differ in size
-          runbook: docs/operate/shard-runbook.md#changing-members
+          runbook: docs/extras/shard-runbook.md#changing-members
       # The time comes from the store, so restarts of the workers do not reset it.
       # One alert for the overdue commit, and one for each other problem of those workers.
       - alert: JoineryCommitOverdue
@@ -245,7 +245,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "A job has not committed within its timeout: {{ $labels.event }}"
-          runbook: docs/operate/checkpointer-runbook.md#a-job-does-not-commit
+          runbook: docs/checkpointer/runbook.md#a-job-does-not-commit
       # Workers of release 0.5 have only the time of the last commit.
       - alert: JoineryCheckpointsStalled
         expr: >-
@@ -258,21 +258,21 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: A job has stopped committing checkpoints
-          runbook: docs/operate/checkpointer-runbook.md#a-job-does-not-commit
+          runbook: docs/checkpointer/runbook.md#a-job-does-not-commit
       - alert: JoineryCheckpointerProblem
         expr: joinery_checkpointer_problems > 0
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: A worker's checkpointer has a lasting problem
-          runbook: docs/operate/checkpointer-runbook.md#log-events
+          runbook: docs/checkpointer/runbook.md#log-events
       - alert: JoineryFrequentRecoveries
         expr: changes(max by (job) (joinery_checkpointer_generation)[30m:1m]) > 5
         for: 30m
         labels: {severity: warning}
         annotations:
           summary: A job keeps beginning new generations
-          runbook: docs/operate/checkpointer-runbook.md#generations-keep-changing
+          runbook: docs/checkpointer/runbook.md#generations-keep-changing
       # Only a consumer's series have the label `topic`.
       - alert: JoineryInputStopped
         expr: max by (job, topic, partition) (joinery_job_partition_stopped{topic!=""}) == 1
@@ -280,7 +280,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: An input of a consumer has stopped
-          runbook: docs/operate/consumer-runbook.md#an-input-has-stopped
+          runbook: docs/checkpointer/consumer-runbook.md#an-input-has-stopped
       - alert: JoineryOutputWaits
         expr: >-
           sum by (job) (joinery_job_undelivered_bytes
@@ -289,7 +289,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: The sink does not take a consumer's output
-          runbook: docs/operate/consumer-runbook.md#output-waits-for-the-sink
+          runbook: docs/checkpointer/consumer-runbook.md#output-waits-for-the-sink
       - alert: JoineryConsumerLags
         expr: >-
           max by (job, topic, partition) (joinery_job_lag_offsets{topic!=""})
@@ -298,7 +298,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: A consumer falls further behind
-          runbook: docs/operate/consumer-runbook.md#a-consumer-lags
+          runbook: docs/checkpointer/consumer-runbook.md#a-consumer-lags
       - alert: JoineryTimersWait
         expr: >-
           changes(min by (job, partition) (joinery_job_watermark_seconds{topic!=""})[30m:1m]) == 0
@@ -307,7 +307,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: A quiet topic holds back the timers of a consumer
-          runbook: docs/operate/consumer-runbook.md#timers-do-not-fire
+          runbook: docs/checkpointer/consumer-runbook.md#timers-do-not-fire
       # Each worker counts for itself. increase() misses what it counts before its first scrape.
       - alert: JoineryConsumerDeadLetters
         expr: >-
@@ -318,4 +318,4 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: A consumer has new dead letters
-          runbook: docs/operate/consumer-runbook.md#dead-letters
+          runbook: docs/checkpointer/consumer-runbook.md#dead-letters

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // Two carts are merged by hand, and then by two gossip engines whose network is a plain queue.
-// docs/start/first-steps.md explains it.
+// docs/core/first-steps.md explains it.
 #include <joinery/crdt/g_counter.hpp>
 #include <joinery/crdt/or_set.hpp>
 #include <joinery/crdt/struct.hpp>

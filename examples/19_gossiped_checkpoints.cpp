@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // Three workers sum a partition each in a loop of their own, and gossip a stream::checkpoint. One
-// is killed and restored, and the total is exact. docs/guides/checkpoints.md explains it.
+// is killed and restored, and the total is exact. docs/core/checkpoint-crdt.md explains it.
 #include <joinery/crdt/g_counter.hpp>
 #include <joinery/gossip/engine.hpp>
 #include <joinery/stream/accumulator.hpp>

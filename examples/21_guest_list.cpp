@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // A replicated guest list over HTTP: POST /guests adds the name in its body, GET /guests lists all.
-// docs/start/first-service.md runs three of them.
+// docs/extras/first-service.md runs three of them.
 #include <joinery/crdt/or_set.hpp>
 #include <joinery/crdt/struct.hpp>
 #include <joinery/extras/shared_replica.hpp>

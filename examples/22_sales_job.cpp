@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // A live job that follows orders.csv and writes the sales of each product and minute to SQLite.
-// docs/start/first-job.md runs it.
+// docs/extras/first-job.md runs it.
 #include <joinery/extras/csv.hpp>
 #include <joinery/extras/host.hpp>
 #include <joinery/extras/sqlite/sqlite_sink.hpp>

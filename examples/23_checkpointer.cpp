@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // A worker that counts and sums the numbers in the files of ./input. Start several, kill any, and
-// each number still counts once. The tutorial is docs/start/checkpoint-aggregation.md.
+// each number still counts once. The tutorial is docs/checkpointer/tutorial.md.
 #include <joinery/crdt/g_counter.hpp>
 #include <joinery/extras/shared_checkpointer.hpp>
 #include <joinery/extras/sqlite/sqlite.hpp>

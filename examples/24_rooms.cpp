@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // Who is in which room, in a browser. Each server holds the people who entered through it, and they
-// leave when it is killed. docs/guides/presence.md runs three of them.
+// leave when it is killed. docs/extras/presence.md runs three of them.
 #include <joinery/extras/shared_replica.hpp>
 #include <joinery/gossip/presence.hpp>
 

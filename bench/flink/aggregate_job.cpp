@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Count and sum by key as docs/guides/jobs.md teaches it, with a checkpoint each second.
+// Count and sum by key as docs/extras/jobs.md teaches it, with a checkpoint each second.
 #include "sales.hpp"
 
 #include <joinery/extras/csv.hpp>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Count and sum by key as docs/guides/finite-jobs.md teaches it. It compiles with release 0.2, too.
+// Count and sum by key as docs/extras/finite-jobs.md teaches it. It compiles with release 0.2, too.
 #pragma once
 
 #include "sales.hpp"

@@ -27,7 +27,7 @@ struct access_log_options {
 ///
 /// Every record has client, user, time, method, path, query, protocol, request, status and bytes.
 /// It has site, port, referer, agent, forwarded, ms, and Traefik's router and upstream if its line
-/// does. See docs/reference/formats.md.
+/// does. See docs/extras/formats.md.
 template <class Source>
 class access_log : public detail::formatted<Source> {
 public:

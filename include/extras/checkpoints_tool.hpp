@@ -55,7 +55,7 @@ inline void list_checkpoints(const std::vector<stream::checkpoint_store::entry>&
 
 } // namespace detail
 
-/// The main() of an operator's tool for a checkpointer's job; see docs/operate/savepoints.md.
+/// The main() of an operator's tool for a checkpointer's job; see docs/checkpointer/savepoints.md.
 /// `help` prints the commands and exit codes. `open` connects to the STORE that `copy` may name.
 inline int checkpoints_tool(
     int argc, const char* const* argv, storage::key_value& store, const std::string& job,

@@ -33,7 +33,7 @@ namespace joinery::extras {
 /// `Totals` is a CRDT or a struct of them.
 ///
 /// State      a checkpointer, and a loop without I/O.
-/// Source     docs/guides/consumer-totals.md
+/// Source     docs/checkpointer/totals.md
 template <class Row, class Totals>
 class aggregating_consumer : public consumer_base<Totals> {
 public:
@@ -194,7 +194,7 @@ private:
 ///
 /// Invariant  a group's inputs are merged by event time, and its timers follow their least
 ///            watermark.
-/// Source     docs/guides/consumer.md
+/// Source     docs/checkpointer/consumer.md
 template <class Row>
 class consumer : public aggregating_consumer<Row, std::monostate> {
 public:

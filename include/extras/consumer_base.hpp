@@ -42,7 +42,7 @@ struct query_answer {
 ///
 /// `Totals` is a CRDT or a struct of them, for job-wide windows and a running total.
 ///
-/// Source     docs/guides/consumer.md
+/// Source     docs/checkpointer/consumer.md
 template <class Totals = std::monostate>
 class consumer_base {
     static constexpr bool has_totals = !std::same_as<Totals, std::monostate>;

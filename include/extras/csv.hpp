@@ -15,7 +15,7 @@ namespace joinery::extras {
 /// A live source of CSV rows, with each column as a field of the message. It wraps `logs`, where
 /// each file has its own header row, or a source with one row in each message. Empty rows and
 /// repeated headers are no records; a row that cannot be read has a `problem`. See
-/// docs/reference/formats.md.
+/// docs/extras/formats.md.
 template <class Source>
 class csv : public detail::formatted<Source> {
 public:

@@ -5,7 +5,7 @@
 #include "job_interface.h"
 
 /// Defines the functions of job_interface.h for a stream::job that has a default constructor.
-/// Write it once in a shared library, outside of all namespaces; see docs/reference/flink.md.
+/// Write it once in a shared library, outside of all namespaces; see docs/extras/flink.md.
 #define JOINERY_EXPORT_JOB(...)                                                                    \
     struct joinery_job : ::joinery::extras::detail::exported_job<__VA_ARGS__> {                    \
         using exported_job::exported_job;                                                          \

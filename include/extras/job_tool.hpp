@@ -131,7 +131,7 @@ inline void restore_job(sink_snapshot& sink, const job_bases& job, const std::st
 
 } // namespace detail
 
-/// The main() of a program that backs up and restores a live job; see docs/operate/backup.md.
+/// The main() of a program that backs up and restores a live job; see docs/extras/backup.md.
 ///
 ///     return extras::job_tool(argc, argv, extras::sqlite_snapshot("traffic.db"));
 ///

@@ -119,7 +119,7 @@ inline std::string status_metrics(std::string_view name, const component_status&
 /// A worker that waits has "waits": [{"reason": "sink", "ms": 2500, "text": "..."}].
 /// Times are milliseconds since 1970, or "end" once the input has ended. A shards::node has its
 /// shards::status as "shards", a stream::checkpointer its status as "checkpointer"; see
-/// docs/reference/host.md. Parts that the component lacks are left out.
+/// docs/extras/host.md. Parts that the component lacks are left out.
 template <class Component>
 std::string to_json(std::string_view name, Component& of) {
     return detail::status_json(name, detail::status_for_json(name, of));

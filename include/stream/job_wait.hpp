@@ -11,7 +11,7 @@
 
 namespace joinery::stream {
 
-/// What a worker waits for. docs/operate/job-runbook.md has the remedies.
+/// What a worker waits for. docs/extras/job-runbook.md has the remedies.
 enum class wait_reason : std::uint8_t {
     source,     ///< it is unreachable, or has no partitions yet
     sink,       ///< a step fails, or gets no answer

@@ -56,7 +56,7 @@ using containers::get;
 /// tables; parallel tasks each have one, for different groups.
 ///
 /// State      a local store with the committed entries, and above it a layer for each open epoch.
-/// Cost       about four bytes written for each that changes; docs/guides/keyed-state.md.
+/// Cost       about four bytes written for each that changes; docs/checkpointer/keyed-state.md.
 class keyed_state {
     using table_id = detail::keyed::table_id;
     using group_list = std::vector<std::uint32_t>;

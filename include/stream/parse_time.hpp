@@ -85,7 +85,7 @@ inline const char* read_count(const decimal& count, time_format unit, written_ti
 
 } // namespace detail
 
-/// Reads a time in one of the spellings of docs/reference/formats.md, rounded down to milliseconds.
+/// Reads a time in one of the spellings of docs/extras/formats.md, rounded down to milliseconds.
 /// Without a zone it is UTC. Throws bad_field, which names `field`, if the text is no time or is
 /// ambiguous. It knows no job: message::parse_time has the job's zone and rules, and patterns.
 [[gnu::always_inline]] inline timestamp parse_time(std::string_view text,

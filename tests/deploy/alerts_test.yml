@@ -19,7 +19,7 @@ tests:
           - exp_labels: {job: joinery, instance: a, severity: warning}
             exp_annotations:
               summary: A member does not answer Prometheus
-              runbook: docs/operate/replica-runbook.md#a-member-is-down
+              runbook: docs/extras/replica-runbook.md#a-member-is-down
       - {alertname: JoineryMemberDown, eval_time: 20m, exp_alerts: *JoineryMemberDown}
   - name: a pod that vanishes is missed for as long as --expect counts it
     interval: 1m
@@ -54,14 +54,14 @@ tests:
           - exp_labels: {job: joinery, severity: warning}
             exp_annotations:
               summary: A cluster has fewer members than --expect
-              runbook: docs/operate/replica-runbook.md#a-member-is-missing
+              runbook: docs/extras/replica-runbook.md#a-member-is-missing
       - alertname: JoineryMemberMissing
         eval_time: 150m
         exp_alerts:
           - exp_labels: {job: joinery, severity: warning}
             exp_annotations:
               summary: A cluster has fewer members than --expect
-              runbook: docs/operate/replica-runbook.md#a-member-is-missing
+              runbook: docs/extras/replica-runbook.md#a-member-is-missing
       - {alertname: JoineryClusterShrank, eval_time: 15m, exp_alerts: []}
       - {alertname: JoineryClusterGone, eval_time: 15m, exp_alerts: []}
   - name: a pod that vanishes is missed without --expect, but not the extra one of a rollout
@@ -89,14 +89,14 @@ tests:
           - exp_labels: {job: joinery, severity: warning}
             exp_annotations:
               summary: A cluster has fewer members than it had
-              runbook: docs/operate/replica-runbook.md#a-member-is-missing
+              runbook: docs/extras/replica-runbook.md#a-member-is-missing
       - alertname: JoineryClusterShrank
         eval_time: 95m
         exp_alerts:
           - exp_labels: {job: joinery, severity: warning}
             exp_annotations:
               summary: A cluster has fewer members than it had
-              runbook: docs/operate/replica-runbook.md#a-member-is-missing
+              runbook: docs/extras/replica-runbook.md#a-member-is-missing
       - {alertname: JoineryClusterShrank, eval_time: 105m, exp_alerts: []}
       - {alertname: JoineryMemberMissing, eval_time: 45m, exp_alerts: []}
   - name: a pod that vanishes is missed in a cluster that is larger than --expect
@@ -117,7 +117,7 @@ tests:
           - exp_labels: {job: joinery, severity: warning}
             exp_annotations:
               summary: A cluster has fewer members than it had
-              runbook: docs/operate/replica-runbook.md#a-member-is-missing
+              runbook: docs/extras/replica-runbook.md#a-member-is-missing
   - name: a job whose pods all vanish is missed, while another runs
     interval: 1m
     input_series:
@@ -139,14 +139,14 @@ tests:
           - exp_labels: {job: joinery, severity: critical}
             exp_annotations:
               summary: Prometheus finds no member of a cluster
-              runbook: docs/operate/replica-runbook.md#a-member-is-missing
+              runbook: docs/extras/replica-runbook.md#a-member-is-missing
       - alertname: JoineryClusterGone
         eval_time: 120m
         exp_alerts:
           - exp_labels: {job: joinery, severity: critical}
             exp_annotations:
               summary: Prometheus finds no member of a cluster
-              runbook: docs/operate/replica-runbook.md#a-member-is-missing
+              runbook: docs/extras/replica-runbook.md#a-member-is-missing
   - name: the only job is missed once, by its name
     interval: 1m
     input_series:
@@ -159,7 +159,7 @@ tests:
           - exp_labels: {job: joinery, severity: critical}
             exp_annotations:
               summary: Prometheus finds no member of a cluster
-              runbook: docs/operate/replica-runbook.md#a-member-is-missing
+              runbook: docs/extras/replica-runbook.md#a-member-is-missing
   - name: a job is missed that Prometheus has never found
     interval: 1m
     input_series:
@@ -172,7 +172,7 @@ tests:
           - exp_labels: {severity: critical}
             exp_annotations:
               summary: Prometheus finds no member of a cluster
-              runbook: docs/operate/replica-runbook.md#a-member-is-missing
+              runbook: docs/extras/replica-runbook.md#a-member-is-missing
   - name: JoineryPartitioned
     interval: 1m
     input_series:
@@ -194,7 +194,7 @@ tests:
           - exp_labels: {job: joinery, instance: a, status: alive, severity: warning}
             exp_annotations:
               summary: A member sees fewer members than are running
-              runbook: docs/operate/replica-runbook.md#partitions
+              runbook: docs/extras/replica-runbook.md#partitions
       - {alertname: JoineryPartitioned, eval_time: 20m, exp_alerts: *JoineryPartitioned}
   - name: JoineryNoMajority
     interval: 1m
@@ -211,7 +211,7 @@ tests:
           - exp_labels: {job: joinery, instance: a, severity: critical}
             exp_annotations:
               summary: Writes of a member reach no majority
-              runbook: docs/operate/replica-runbook.md#partitions
+              runbook: docs/extras/replica-runbook.md#partitions
       - {alertname: JoineryNoMajority, eval_time: 20m, exp_alerts: *JoineryNoMajority}
   - name: JoineryStoreFailing
     interval: 1m
@@ -228,7 +228,7 @@ tests:
           - exp_labels: {job: joinery, instance: a, severity: critical}
             exp_annotations:
               summary: The disk of a member refuses writes
-              runbook: docs/operate/replica-runbook.md#a-full-or-lost-disk
+              runbook: docs/extras/replica-runbook.md#a-full-or-lost-disk
       - {alertname: JoineryStoreFailing, eval_time: 20m, exp_alerts: *JoineryStoreFailing}
   - name: JoineryStoreSlow
     interval: 1m
@@ -245,7 +245,7 @@ tests:
           - exp_labels: {job: joinery, instance: a, severity: warning}
             exp_annotations:
               summary: The disk of a member does not keep up
-              runbook: docs/operate/replica-runbook.md#a-full-or-lost-disk
+              runbook: docs/extras/replica-runbook.md#a-full-or-lost-disk
       - {alertname: JoineryStoreSlow, eval_time: 20m, exp_alerts: *JoineryStoreSlow}
   - name: JoineryNotCaughtUp
     interval: 1m
@@ -262,7 +262,7 @@ tests:
           - exp_labels: {job: joinery, instance: a, severity: warning}
             exp_annotations:
               summary: A member has not caught up since its start
-              runbook: docs/operate/replica-runbook.md#a-member-is-not-ready
+              runbook: docs/extras/replica-runbook.md#a-member-is-not-ready
       - {alertname: JoineryNotCaughtUp, eval_time: 20m, exp_alerts: *JoineryNotCaughtUp}
   - name: JoineryClockAhead
     interval: 1m
@@ -279,7 +279,7 @@ tests:
           - exp_labels: {job: joinery, instance: a, reason: clock, severity: warning}
             exp_annotations:
               summary: A member refuses stamps from the future
-              runbook: docs/operate/replica-runbook.md#a-wrong-clock
+              runbook: docs/extras/replica-runbook.md#a-wrong-clock
       - {alertname: JoineryClockAhead, eval_time: 20m, exp_alerts: *JoineryClockAhead}
   - name: JoineryDatagramsRefused
     interval: 1m
@@ -296,7 +296,7 @@ tests:
           - exp_labels: {job: joinery, instance: a, reason: foreign, severity: warning}
             exp_annotations:
               summary: A member keeps refusing datagrams
-              runbook: docs/reference/metrics.md#gossip-and-replicas
+              runbook: docs/extras/metrics.md#gossip-and-replicas
       - {alertname: JoineryDatagramsRefused, eval_time: 20m, exp_alerts: *JoineryDatagramsRefused}
   - name: JoineryReplicationLag
     interval: 1m
@@ -313,7 +313,7 @@ tests:
           - exp_labels: {job: joinery, instance: a, peer: b, severity: warning}
             exp_annotations:
               summary: A member stays behind a peer
-              runbook: docs/reference/metrics.md#gossip-and-replicas
+              runbook: docs/extras/metrics.md#gossip-and-replicas
       - {alertname: JoineryReplicationLag, eval_time: 20m, exp_alerts: *JoineryReplicationLag}
   - name: JoineryOverloaded
     interval: 1m
@@ -330,7 +330,7 @@ tests:
           - exp_labels: {job: joinery, instance: a, severity: warning}
             exp_annotations:
               summary: A member is overloaded or loses datagrams
-              runbook: docs/reference/metrics.md#gossip-and-replicas
+              runbook: docs/extras/metrics.md#gossip-and-replicas
       - {alertname: JoineryOverloaded, eval_time: 20m, exp_alerts: *JoineryOverloaded}
   - name: JoineryStampsAhead
     interval: 1m
@@ -347,7 +347,7 @@ tests:
           - exp_labels: {job: joinery, instance: a, severity: critical}
             exp_annotations:
               summary: A member's state has stamps in the future
-              runbook: docs/operate/replica-runbook.md#a-wrong-clock
+              runbook: docs/extras/replica-runbook.md#a-wrong-clock
   - name: JoineryValueTooLarge
     interval: 1m
     input_series:
@@ -363,7 +363,7 @@ tests:
           - exp_labels: {job: joinery, instance: a, severity: critical}
             exp_annotations:
               summary: A value is too large to be replicated
-              runbook: docs/operate/deploy.md#size
+              runbook: docs/extras/deploy.md#size
       - {alertname: JoineryValueTooLarge, eval_time: 50m, exp_alerts: *JoineryValueTooLarge}
   - name: JoineryOutOfMemory
     interval: 1m
@@ -380,7 +380,7 @@ tests:
           - exp_labels: {job: joinery, instance: a, severity: critical}
             exp_annotations:
               summary: A member has run out of memory
-              runbook: docs/operate/deploy.md#size
+              runbook: docs/extras/deploy.md#size
       - {alertname: JoineryOutOfMemory, eval_time: 50m, exp_alerts: *JoineryOutOfMemory}
   - name: JoineryValueTooLarge fires for a count from before the first scrape
     interval: 1m
@@ -396,7 +396,7 @@ tests:
           - exp_labels: {job: joinery, instance: a, severity: critical}
             exp_annotations:
               summary: A value is too large to be replicated
-              runbook: docs/operate/deploy.md#size
+              runbook: docs/extras/deploy.md#size
       - {alertname: JoineryValueTooLarge, eval_time: 30m, exp_alerts: []}
   - name: JoineryOutOfMemory fires for a count from before the first scrape
     interval: 1m
@@ -412,7 +412,7 @@ tests:
           - exp_labels: {job: joinery, instance: a, severity: critical}
             exp_annotations:
               summary: A member has run out of memory
-              runbook: docs/operate/deploy.md#size
+              runbook: docs/extras/deploy.md#size
       - {alertname: JoineryOutOfMemory, eval_time: 30m, exp_alerts: []}
   - name: JoineryJobWaits and JoineryJobStateLost
     interval: 1m
@@ -433,7 +433,7 @@ tests:
           - exp_labels: {job: joinery, instance: a, reason: sink, severity: warning}
             exp_annotations:
               summary: A worker of a job keeps waiting
-              runbook: docs/operate/job-runbook.md#a-job-waits
+              runbook: docs/extras/job-runbook.md#a-job-waits
       - {alertname: JoineryJobStateLost, eval_time: 1m, exp_alerts: []}
       - alertname: JoineryJobStateLost
         eval_time: 2m
@@ -441,7 +441,7 @@ tests:
           - exp_labels: {job: joinery, instance: a, reason: state_lost, severity: critical}
             exp_annotations:
               summary: A job cannot continue without an operator
-              runbook: docs/operate/job-runbook.md#a-job-waits
+              runbook: docs/extras/job-runbook.md#a-job-waits
   # Of jobs: each alert fires once for partition 0, however many workers report it, and not for 1.
   - name: JoineryManyReplicaIds
     interval: 1m
@@ -464,7 +464,7 @@ tests:
           - exp_labels: {job: joinery, severity: warning}
             exp_annotations:
               summary: Replaced members have left many replica ids in the state
-              runbook: docs/operate/churn.md#too-many-ids
+              runbook: docs/extras/churn.md#too-many-ids
   - name: JoineryPartitionStopped
     interval: 1m
     input_series:
@@ -482,7 +482,7 @@ tests:
           - exp_labels: {job: joinery, partition: "0", severity: critical}
             exp_annotations:
               summary: A partition of a job has stopped
-              runbook: docs/operate/job-runbook.md#a-partition-has-stopped
+              runbook: docs/extras/job-runbook.md#a-partition-has-stopped
   - name: JoineryDeadLetters
     interval: 1m
     input_series:
@@ -501,7 +501,7 @@ tests:
           - exp_labels: {job: joinery, partition: "0", reason: late, severity: warning}
             exp_annotations:
               summary: A live job has new dead letters
-              runbook: docs/operate/job-runbook.md#dead-letters
+              runbook: docs/extras/job-runbook.md#dead-letters
       - {alertname: JoineryDeadLetters, eval_time: 36m, exp_alerts: []}
   - name: dead letters from before the first scrape are new
     interval: 1m
@@ -517,14 +517,14 @@ tests:
           - exp_labels: {job: joinery, partition: "0", reason: bad, severity: warning}
             exp_annotations:
               summary: A live job has new dead letters
-              runbook: docs/operate/job-runbook.md#dead-letters
+              runbook: docs/extras/job-runbook.md#dead-letters
       - alertname: JoineryDeadLetters
         eval_time: 19m
         exp_alerts:
           - exp_labels: {job: joinery, partition: "0", reason: bad, severity: warning}
             exp_annotations:
               summary: A live job has new dead letters
-              runbook: docs/operate/job-runbook.md#dead-letters
+              runbook: docs/extras/job-runbook.md#dead-letters
       - {alertname: JoineryDeadLetters, eval_time: 20m, exp_alerts: []}
   - name: JoineryWindowWaits
     interval: 1m
@@ -548,7 +548,7 @@ tests:
           - exp_labels: {job: joinery, partition: "0", severity: warning}
             exp_annotations:
               summary: A partition holds up the windows of a live job
-              runbook: docs/operate/job-runbook.md#a-window-waits
+              runbook: docs/extras/job-runbook.md#a-window-waits
       - {alertname: JoineryWindowWaits, eval_time: 20m, exp_alerts: *JoineryWindowWaits}
   # Of shards: what all members report fires once for the cluster, and not for joinery2.
   - name: JoineryShardsUnavailable
@@ -568,7 +568,7 @@ tests:
           - exp_labels: {job: joinery, severity: critical}
             exp_annotations:
               summary: Shards have no live owner or no complete copy
-              runbook: docs/operate/shard-runbook.md#shards-are-unavailable-or-partial
+              runbook: docs/extras/shard-runbook.md#shards-are-unavailable-or-partial
   - name: JoineryShardsDiskBehind
     interval: 1m
     input_series:
@@ -584,7 +584,7 @@ tests:
           - exp_labels: {job: joinery, instance: a, severity: critical}
             exp_annotations:
               summary: A member declines writes, since its disk is full or slow
-              runbook: docs/operate/shard-runbook.md#writes-fail-or-lag
+              runbook: docs/extras/shard-runbook.md#writes-fail-or-lag
   - name: JoineryShardsNotFounded
     interval: 1m
     input_series:
@@ -600,7 +600,7 @@ tests:
           - exp_labels: {job: joinery, instance: a, severity: warning}
             exp_annotations:
               summary: A member waits for the founding of its cluster
-              runbook: docs/operate/shard-runbook.md#the-cluster-does-not-form
+              runbook: docs/extras/shard-runbook.md#the-cluster-does-not-form
   - name: JoineryShardsPartial
     interval: 1m
     input_series:
@@ -620,7 +620,7 @@ tests:
           - exp_labels: {job: joinery, instance: a, severity: warning}
             exp_annotations:
               summary: Partial copies do not become complete
-              runbook: docs/operate/shard-runbook.md#shards-are-unavailable-or-partial
+              runbook: docs/extras/shard-runbook.md#shards-are-unavailable-or-partial
   - name: JoineryShardsLag
     interval: 1m
     input_series:
@@ -644,7 +644,7 @@ tests:
           - exp_labels: {job: joinery, member: a, severity: warning}
             exp_annotations:
               summary: A reachable owner stays behind
-              runbook: docs/operate/shard-runbook.md#writes-fail-or-lag
+              runbook: docs/extras/shard-runbook.md#writes-fail-or-lag
   - name: JoineryShardsWritesFail
     interval: 1m
     input_series:
@@ -664,7 +664,7 @@ tests:
           - exp_labels: {job: joinery, severity: warning}
             exp_annotations:
               summary: More than 1 % of the writes are refused or unknown
-              runbook: docs/operate/shard-runbook.md#writes-fail-or-lag
+              runbook: docs/extras/shard-runbook.md#writes-fail-or-lag
   - name: JoineryShardsZonesUnequal
     interval: 1m
     input_series:
@@ -682,7 +682,7 @@ tests:
           - exp_labels: {job: joinery, severity: warning}
             exp_annotations:
               summary: The zones differ in size
-              runbook: docs/operate/shard-runbook.md#changing-members
+              runbook: docs/extras/shard-runbook.md#changing-members
   - name: JoineryCheckpointsStalled
     interval: 1m
     input_series:
@@ -723,7 +723,7 @@ tests:
           - exp_labels: {job: joinery, severity: critical}
             exp_annotations:
               summary: A job has stopped committing checkpoints
-              runbook: docs/operate/checkpointer-runbook.md#a-job-does-not-commit
+              runbook: docs/checkpointer/runbook.md#a-job-does-not-commit
   - name: JoineryCheckpointsStalled, although each generation commits its first epoch
     interval: 1m
     input_series:
@@ -742,7 +742,7 @@ tests:
           - exp_labels: {job: joinery, severity: critical}
             exp_annotations:
               summary: A job has stopped committing checkpoints
-              runbook: docs/operate/checkpointer-runbook.md#a-job-does-not-commit
+              runbook: docs/checkpointer/runbook.md#a-job-does-not-commit
   - name: JoineryCommitOverdue
     interval: 1m
     input_series:
@@ -761,11 +761,11 @@ tests:
           - exp_labels: {job: joinery, event: commit_overdue, severity: warning}
             exp_annotations:
               summary: "A job has not committed within its timeout: commit_overdue"
-              runbook: docs/operate/checkpointer-runbook.md#a-job-does-not-commit
+              runbook: docs/checkpointer/runbook.md#a-job-does-not-commit
           - exp_labels: {job: joinery, event: head_unwritable, severity: warning}
             exp_annotations:
               summary: "A job has not committed within its timeout: head_unwritable"
-              runbook: docs/operate/checkpointer-runbook.md#a-job-does-not-commit
+              runbook: docs/checkpointer/runbook.md#a-job-does-not-commit
   - name: JoineryCheckpointerProblem
     interval: 1m
     input_series:
@@ -781,7 +781,7 @@ tests:
           - exp_labels: {job: joinery, severity: warning}
             exp_annotations:
               summary: A worker's checkpointer has a lasting problem
-              runbook: docs/operate/checkpointer-runbook.md#log-events
+              runbook: docs/checkpointer/runbook.md#log-events
   - name: JoineryFrequentRecoveries
     interval: 1m
     input_series:
@@ -797,7 +797,7 @@ tests:
           - exp_labels: {job: joinery, severity: warning}
             exp_annotations:
               summary: A job keeps beginning new generations
-              runbook: docs/operate/checkpointer-runbook.md#generations-keep-changing
+              runbook: docs/checkpointer/runbook.md#generations-keep-changing
   - name: JoineryInputStopped
     interval: 1m
     input_series:
@@ -814,7 +814,7 @@ tests:
           - exp_labels: {job: joinery, topic: clicks, partition: "0", severity: critical}
             exp_annotations:
               summary: An input of a consumer has stopped
-              runbook: docs/operate/consumer-runbook.md#an-input-has-stopped
+              runbook: docs/checkpointer/consumer-runbook.md#an-input-has-stopped
   - name: JoineryOutputWaits
     interval: 1m
     input_series:
@@ -832,7 +832,7 @@ tests:
           - exp_labels: {job: joinery, severity: critical}
             exp_annotations:
               summary: The sink does not take a consumer's output
-              runbook: docs/operate/consumer-runbook.md#output-waits-for-the-sink
+              runbook: docs/checkpointer/consumer-runbook.md#output-waits-for-the-sink
   - name: JoineryConsumerLags
     interval: 1m
     input_series:
@@ -848,7 +848,7 @@ tests:
           - exp_labels: {job: joinery, topic: clicks, partition: "0", severity: warning}
             exp_annotations:
               summary: A consumer falls further behind
-              runbook: docs/operate/consumer-runbook.md#a-consumer-lags
+              runbook: docs/checkpointer/consumer-runbook.md#a-consumer-lags
   - name: JoineryTimersWait
     interval: 1m
     input_series:
@@ -868,7 +868,7 @@ tests:
           - exp_labels: {job: joinery, partition: "0", severity: warning}
             exp_annotations:
               summary: A quiet topic holds back the timers of a consumer
-              runbook: docs/operate/consumer-runbook.md#timers-do-not-fire
+              runbook: docs/checkpointer/consumer-runbook.md#timers-do-not-fire
   - name: JoineryConsumerDeadLetters
     interval: 1m
     input_series:
@@ -884,7 +884,7 @@ tests:
           - exp_labels: {job: joinery, topic: clicks, reason: bad, severity: warning}
             exp_annotations:
               summary: A consumer has new dead letters
-              runbook: docs/operate/consumer-runbook.md#dead-letters
+              runbook: docs/checkpointer/consumer-runbook.md#dead-letters
       - {alertname: JoineryConsumerDeadLetters, eval_time: 25m, exp_alerts: []}
       - alertname: JoineryConsumerDeadLetters
         eval_time: 31m
@@ -892,5 +892,5 @@ tests:
           - exp_labels: {job: joinery, topic: clicks, reason: bad, severity: warning}
             exp_annotations:
               summary: A consumer has new dead letters
-              runbook: docs/operate/consumer-runbook.md#dead-letters
+              runbook: docs/checkpointer/consumer-runbook.md#dead-letters
       - {alertname: JoineryConsumerDeadLetters, eval_time: 50m, exp_alerts: []}

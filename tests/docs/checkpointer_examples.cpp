@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The fixture for the examples of docs/reference/checkpointer.md.
+// The fixture for the examples of docs/checkpointer/reference.md.
 #include "own_folder.hpp"
 
 #include <chrono>

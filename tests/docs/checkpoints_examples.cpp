@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The fixture for the examples of docs/guides/checkpoints.md.
+// The fixture for the examples of docs/core/checkpoint-crdt.md.
 #include "own_folder.hpp"
 
 #include <crdt/g_counter.hpp>

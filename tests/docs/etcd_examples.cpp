@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// What the examples of docs/reference/etcd.md take for granted, and then the examples.
+// What the examples of docs/extras/etcd.md take for granted, and then the examples.
 #include "../extras/support/own_address.hpp"
 #include "own_folder.hpp"
 

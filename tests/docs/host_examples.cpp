@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// What the examples of docs/reference/host.md take for granted, and then the examples.
+// What the examples of docs/extras/host.md take for granted, and then the examples.
 #include "own_folder.hpp"
 
 #include <crdt.hpp>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The examples of docs/guides/jobs.md, each in its own namespace. The first is a whole program.
+// The examples of docs/extras/jobs.md, each in its own namespace. The first is a whole program.
 #include "../extras/support/scratch.hpp"
 #include "../extras/support/whole_files.hpp"
 

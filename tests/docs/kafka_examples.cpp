@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// What the examples of docs/reference/kafka.md take for granted, and then the examples.
+// What the examples of docs/extras/kafka.md take for granted, and then the examples.
 #include "../extras/connectors/live_steps.hpp"
 #include "../extras/kafka/kafka_cluster.hpp"
 #include "own_folder.hpp"

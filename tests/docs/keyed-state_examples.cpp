@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Runs the example of docs/guides/keyed-state.md.
+// Runs the example of docs/checkpointer/keyed-state.md.
 #include "own_folder.hpp"
 
 #include <doctest/doctest.h>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// What the examples of docs/reference/nats.md take for granted, and then the examples.
+// What the examples of docs/extras/nats.md take for granted, and then the examples.
 #include "../extras/nats/nats_server.hpp"
 #include "own_folder.hpp"
 

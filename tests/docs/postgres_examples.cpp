@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// What the examples of docs/reference/postgres.md take for granted, and then the examples.
+// What the examples of docs/extras/postgres.md take for granted, and then the examples.
 #include "../extras/connectors/live_steps.hpp"
 #include "../extras/postgres/postgres_server.hpp"
 #include "own_folder.hpp"

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The longer examples of docs/reference/types.md.
+// The longer examples of docs/core/types.md.
 #include <crdt.hpp>
 
 #include <cstdint>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// What the examples of docs/reference/s3.md take for granted, and then the examples.
+// What the examples of docs/extras/s3.md take for granted, and then the examples.
 #include "../extras/support/scripted_http.hpp"
 #include "../extras/support/whole_files.hpp"
 #include "own_folder.hpp"

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// What the examples of docs/operate/savepoints.md take for granted, and then the examples.
+// What the examples of docs/checkpointer/savepoints.md take for granted, and then the examples.
 
 #include "../stream/support/golden_job.hpp"
 #include "own_folder.hpp"

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The programs of docs/guides/service.md, each in a namespace and behind what they include, and a
+// The programs of docs/extras/service.md, each in a namespace and behind what they include, and a
 // client for the first.
 #include "../extras/support/own_address.hpp"
 #include "../extras/support/scratch.hpp"

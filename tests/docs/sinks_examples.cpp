@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// What the examples of docs/reference/sinks.md take for granted, and then the examples.
+// What the examples of docs/extras/sinks.md take for granted, and then the examples.
 #include "../extras/connectors/live_steps.hpp"
 #include "../extras/connectors/steps.hpp"
 #include "../extras/support/whole_files.hpp"

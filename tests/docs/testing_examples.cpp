@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The fixture for the examples of docs/guides/testing.md.
+// The fixture for the examples of docs/core/testing.md.
 #include <chrono>
 #include <cstddef>
 #include <cstdint>

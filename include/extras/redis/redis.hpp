@@ -16,7 +16,7 @@ namespace joinery::extras {
 
 /// Versioned values in Redis 7 or newer: one server, a master that Sentinels watch, or a Cluster.
 /// It connects at the first call. A failover may lose acknowledged writes. See
-/// docs/reference/redis.md.
+/// docs/extras/redis.md.
 class redis final : public storage::key_value {
 public:
     /// Throws std::invalid_argument.

@@ -30,7 +30,7 @@ struct unfenced_lease : storage::status {
 
 /// Locks on a majority of independent Redis servers, or on one master. Threads may share it. Each
 /// server in use has a thread, so that a silent one delays no other. See
-/// docs/reference/redis.md#redlock.
+/// docs/extras/redis.md#redlock.
 class redlock {
 public:
     using milliseconds = std::chrono::milliseconds;

@@ -17,7 +17,7 @@ struct s3_credentials {
 
 /// Each call takes the first that is set of `credentials`, `credentials_provider`,
 /// `credentials_file` and `profile`, else the first provider that AWS's variables name: see
-/// docs/reference/s3.md.
+/// docs/extras/s3.md.
 struct s3_options {
     std::string region = "us-east-1";
     std::string prefix = "joinery/"; ///< of the objects' names; at most 128 bytes

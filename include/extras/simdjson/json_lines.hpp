@@ -16,7 +16,7 @@ struct json_lines_options {
 
 /// A live source of JSON objects: one in each line of `logs`, or in each message of another source.
 /// Members are fields, nested ones as a.b and a.0; a null is no field. What is not an object has a
-/// `problem`. Link with simdjson (joinery::simdjson). See docs/reference/formats.md.
+/// `problem`. Link with simdjson (joinery::simdjson). See docs/extras/formats.md.
 template <class Source>
 class json_lines : public detail::formatted<Source> {
 public:

@@ -53,7 +53,7 @@ long count(const redis_server& server, const std::string& name) {
     const std::string all = server.ask({"INFO", "everything"});
     return has(all, name) ? std::stol(all.substr(all.find(name) + name.size())) : 0;
 }
-// The user "anna", with the commands that docs/reference/redis.md names.
+// The user "anna", with the commands that docs/extras/redis.md names.
 void add_user(const redis_server& server, std::vector<std::string> more) {
     more.insert(more.begin(), {"ACL", "SETUSER", "anna", "on", "~joinery:*", "+get", "+getrange",
                                "+set", "+del", "+scan", "+eval", "+evalsha", "+wait"});

@@ -595,7 +595,7 @@ TEST_CASE("after SIGKILL the log verifies, and has each write that was applied")
     CHECK(log.verify().head.starts_with("9:")); // the last one was logged and not applied
 }
 
-/// What the examples of docs/operate/monitor.md take for granted. They are here since a unit of
+/// What the examples of docs/extras/monitor.md take for granted. They are here since a unit of
 /// their own would compile all of the above again.
 struct surroundings : docs_test::own_folder {
     surroundings() {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// What a replica makes of its disk when it starts: the table in docs/reference/replica.md#recovery.
+// What a replica makes of its disk when it starts: the table in docs/extras/replica.md#recovery.
 #include "../support/members.hpp"
 #include "../support/replica_store.hpp"
 

@@ -26,7 +26,7 @@ namespace gossip = joinery::gossip;
 using namespace std::chrono_literals;
 using engine = gossip::engine<crdt::or_set<std::string>>;
 
-TEST_CASE("the defaults are those of docs/reference/engine.md") {
+TEST_CASE("the defaults are those of docs/core/engine.md") {
     const gossip::config made;
     CHECK(made.interval == 200ms);
     CHECK(made.fanout == 3);

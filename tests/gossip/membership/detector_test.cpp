@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// What one member does about others, in order and in time: docs/concepts/gossip.md, "Membership".
+// What one member does about others, in order and in time: docs/core/gossip.md, "Membership".
 #include "../support/speakers.hpp"
 
 #include <doctest/doctest.h>

@@ -68,7 +68,7 @@ private:
         if (has_escaped && std::ranges::any_of(pages[1].names, is_key))
             throw storage::store_error(storage::store_error::cause::corrupt,
                                        "s3: there are objects under both " + prefix_ + " and " +
-                                           escaped_ + ": see docs/reference/s3.md");
+                                           escaped_ + ": see docs/extras/s3.md");
         needs_mark_ = has_escaped || got[1].status != 200;
         if (needs_mark_) root_ = escaped_;
         return {storage::outcome::ok};

@@ -114,7 +114,7 @@ public:
         if (auto found = of_instance()) return *found;
         if (names_profile) deny("no usable credentials from the profile " + with_->profile);
         deny("no credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, AWS_PROFILE, or the "
-             "variables of a role; see docs/reference/s3.md");
+             "variables of a role; see docs/extras/s3.md");
     }
 
 private:

@@ -37,7 +37,7 @@ final class JoineryTest {
 
     @TempDir private static Path folder;
 
-    /** It has the example of docs/reference/flink.md. */
+    /** It has the example of docs/extras/flink.md. */
     private static URL jar;
 
     private static byte[] sales;
