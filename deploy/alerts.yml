@@ -98,21 +98,21 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: A member keeps refusing datagrams
-          runbook: docs/extras/metrics.md#gossip-and-replicas
+          runbook: docs/extras/monitor.md#gossip-and-replicas
       - alert: JoineryReplicationLag
         expr: joinery_gossip_lag_deltas > 1000
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: A member stays behind a peer
-          runbook: docs/extras/metrics.md#gossip-and-replicas
+          runbook: docs/extras/monitor.md#gossip-and-replicas
       - alert: JoineryOverloaded
         expr: joinery_gossip_health > 2
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: A member is overloaded or loses datagrams
-          runbook: docs/extras/metrics.md#gossip-and-replicas
+          runbook: docs/extras/monitor.md#gossip-and-replicas
       # increase() misses what was counted before the first scrape.
       - alert: JoineryValueTooLarge
         expr: >-
@@ -138,7 +138,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: Replaced members have left many replica ids in the state
-          runbook: docs/extras/churn.md#too-many-ids
+          runbook: docs/extras/deploy.md#too-many-ids
       - alert: JoineryPartitionStopped
         expr: max by (job, partition) (joinery_job_partition_stopped{topic=""}) == 1
         labels: {severity: critical}
@@ -187,21 +187,21 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: Shards have no live owner or no complete copy
-          runbook: docs/extras/shard-runbook.md#shards-are-unavailable-or-partial
+          runbook: docs/extras/shards.md#shards-are-unavailable-or-partial
       - alert: JoineryShardsDiskBehind
         expr: joinery_shards_disk_behind == 1
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: A member declines writes, since its disk is full or slow
-          runbook: docs/extras/shard-runbook.md#writes-fail-or-lag
+          runbook: docs/extras/shards.md#writes-fail-or-lag
       - alert: JoineryShardsNotFounded
         expr: joinery_shards_founded == 0
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: A member waits for the founding of its cluster
-          runbook: docs/extras/shard-runbook.md#the-cluster-does-not-form
+          runbook: docs/extras/shards.md#the-cluster-does-not-form
       - alert: JoineryShardsPartial
         expr: >-
           joinery_shards_partial > 0 and delta(joinery_shards_partial[5m]) >= 0
@@ -210,7 +210,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: Partial copies do not become complete
-          runbook: docs/extras/shard-runbook.md#shards-are-unavailable-or-partial
+          runbook: docs/extras/shards.md#shards-are-unavailable-or-partial
       - alert: JoineryShardsLag
         expr: >-
           max by (job, member) (joinery_shards_lag_seconds and joinery_shards_member_reachable == 1)
@@ -219,7 +219,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: A reachable owner stays behind
-          runbook: docs/extras/shard-runbook.md#writes-fail-or-lag
+          runbook: docs/extras/shards.md#writes-fail-or-lag
       - alert: JoineryShardsWritesFail
         expr: >-
           sum by (job) (rate(joinery_shards_writes_total{outcome=~"refused|unknown"}[5m]))
@@ -228,14 +228,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: More than 1 % of the writes are refused or unknown
-          runbook: docs/extras/shard-runbook.md#writes-fail-or-lag
+          runbook: docs/extras/shards.md#writes-fail-or-lag
       - alert: JoineryShardsZonesUnequal
         expr: max by (job) (joinery_shards_zones_unequal) == 1
         for: 20m
         labels: {severity: warning}
         annotations:
           summary: The zones differ in size
-          runbook: docs/extras/shard-runbook.md#changing-members
+          runbook: docs/extras/shards.md#changing-members
       # The time comes from the store, so restarts of the workers do not reset it.
       # One alert for the overdue commit, and one for each other problem of those workers.
       - alert: JoineryCommitOverdue
@@ -280,7 +280,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: An input of a consumer has stopped
-          runbook: docs/checkpointer/consumer-runbook.md#an-input-has-stopped
+          runbook: docs/checkpointer/runbook.md#an-input-has-stopped
       - alert: JoineryOutputWaits
         expr: >-
           sum by (job) (joinery_job_undelivered_bytes
@@ -289,7 +289,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: The sink does not take a consumer's output
-          runbook: docs/checkpointer/consumer-runbook.md#output-waits-for-the-sink
+          runbook: docs/checkpointer/runbook.md#output-waits-for-the-sink
       - alert: JoineryConsumerLags
         expr: >-
           max by (job, topic, partition) (joinery_job_lag_offsets{topic!=""})
@@ -298,7 +298,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: A consumer falls further behind
-          runbook: docs/checkpointer/consumer-runbook.md#a-consumer-lags
+          runbook: docs/checkpointer/runbook.md#a-consumer-lags
       - alert: JoineryTimersWait
         expr: >-
           changes(min by (job, partition) (joinery_job_watermark_seconds{topic!=""})[30m:1m]) == 0
@@ -307,7 +307,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: A quiet topic holds back the timers of a consumer
-          runbook: docs/checkpointer/consumer-runbook.md#timers-do-not-fire
+          runbook: docs/checkpointer/runbook.md#timers-do-not-fire
       # Each worker counts for itself. increase() misses what it counts before its first scrape.
       - alert: JoineryConsumerDeadLetters
         expr: >-
@@ -318,4 +318,4 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: A consumer has new dead letters
-          runbook: docs/checkpointer/consumer-runbook.md#dead-letters
+          runbook: docs/checkpointer/runbook.md#dead-letters

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # Three members of examples/service without persistent volumes, in place of statefulset.yaml.
-# The state is lost if all pods go at once. See docs/extras/churn.md.
+# The state is lost if all pods go at once. See docs/extras/deploy.md.
 # tests/deploy/spread.py checks where Kubernetes places the pods; their containers have not run.
 apiVersion: v1
 kind: Service

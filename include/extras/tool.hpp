@@ -33,7 +33,7 @@ namespace joinery {
 /// Without arguments it prints what it can do. Returns 0, or 1 if two states differ or something
 /// is wrong with a file, or 2 if the arguments are wrong. Folders and backups are read and
 /// written with the codec, if there is one. With the Cipher of --encrypt, such as
-/// extras::sodium_cipher, it opens captured datagrams. See docs/extras/debugging.md.
+/// extras::sodium_cipher, it opens captured datagrams. See docs/extras/replica-runbook.md.
 template <crdt::join_semilattice State, class Cipher = void>
 int tool(int argc, const char* const* argv, const extras::codec& how, std::ostream& out = std::cout,
          std::ostream& err = std::cerr) {

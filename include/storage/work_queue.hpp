@@ -45,7 +45,7 @@ struct queue_options {
 };
 
 /// Delivers each message at least once, until it is acknowledged or dead. See
-/// docs/extras/queues.md.
+/// docs/extras/databases.md.
 ///
 /// Each call is atomic, and all times are by the server's clock. A call with receipts applies to
 /// the current ones, and is `conflict` if any is stale. Calls throw store_error and

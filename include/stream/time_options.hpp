@@ -18,7 +18,7 @@ enum class ambiguous_time : std::uint8_t {
     reject ///< throws bad_field
 };
 
-/// How to read one time; see docs/extras/time.md.
+/// How to read one time; see docs/extras/formats.md.
 struct time_options {
     std::string_view pattern = {};          ///< as of strptime, such as "%b %e %T"
     std::optional<time_format> format = {}; ///< if there is no pattern; none: as the source says

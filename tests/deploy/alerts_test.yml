@@ -296,7 +296,7 @@ tests:
           - exp_labels: {job: joinery, instance: a, reason: foreign, severity: warning}
             exp_annotations:
               summary: A member keeps refusing datagrams
-              runbook: docs/extras/metrics.md#gossip-and-replicas
+              runbook: docs/extras/monitor.md#gossip-and-replicas
       - {alertname: JoineryDatagramsRefused, eval_time: 20m, exp_alerts: *JoineryDatagramsRefused}
   - name: JoineryReplicationLag
     interval: 1m
@@ -313,7 +313,7 @@ tests:
           - exp_labels: {job: joinery, instance: a, peer: b, severity: warning}
             exp_annotations:
               summary: A member stays behind a peer
-              runbook: docs/extras/metrics.md#gossip-and-replicas
+              runbook: docs/extras/monitor.md#gossip-and-replicas
       - {alertname: JoineryReplicationLag, eval_time: 20m, exp_alerts: *JoineryReplicationLag}
   - name: JoineryOverloaded
     interval: 1m
@@ -330,7 +330,7 @@ tests:
           - exp_labels: {job: joinery, instance: a, severity: warning}
             exp_annotations:
               summary: A member is overloaded or loses datagrams
-              runbook: docs/extras/metrics.md#gossip-and-replicas
+              runbook: docs/extras/monitor.md#gossip-and-replicas
       - {alertname: JoineryOverloaded, eval_time: 20m, exp_alerts: *JoineryOverloaded}
   - name: JoineryStampsAhead
     interval: 1m
@@ -464,7 +464,7 @@ tests:
           - exp_labels: {job: joinery, severity: warning}
             exp_annotations:
               summary: Replaced members have left many replica ids in the state
-              runbook: docs/extras/churn.md#too-many-ids
+              runbook: docs/extras/deploy.md#too-many-ids
   - name: JoineryPartitionStopped
     interval: 1m
     input_series:
@@ -568,7 +568,7 @@ tests:
           - exp_labels: {job: joinery, severity: critical}
             exp_annotations:
               summary: Shards have no live owner or no complete copy
-              runbook: docs/extras/shard-runbook.md#shards-are-unavailable-or-partial
+              runbook: docs/extras/shards.md#shards-are-unavailable-or-partial
   - name: JoineryShardsDiskBehind
     interval: 1m
     input_series:
@@ -584,7 +584,7 @@ tests:
           - exp_labels: {job: joinery, instance: a, severity: critical}
             exp_annotations:
               summary: A member declines writes, since its disk is full or slow
-              runbook: docs/extras/shard-runbook.md#writes-fail-or-lag
+              runbook: docs/extras/shards.md#writes-fail-or-lag
   - name: JoineryShardsNotFounded
     interval: 1m
     input_series:
@@ -600,7 +600,7 @@ tests:
           - exp_labels: {job: joinery, instance: a, severity: warning}
             exp_annotations:
               summary: A member waits for the founding of its cluster
-              runbook: docs/extras/shard-runbook.md#the-cluster-does-not-form
+              runbook: docs/extras/shards.md#the-cluster-does-not-form
   - name: JoineryShardsPartial
     interval: 1m
     input_series:
@@ -620,7 +620,7 @@ tests:
           - exp_labels: {job: joinery, instance: a, severity: warning}
             exp_annotations:
               summary: Partial copies do not become complete
-              runbook: docs/extras/shard-runbook.md#shards-are-unavailable-or-partial
+              runbook: docs/extras/shards.md#shards-are-unavailable-or-partial
   - name: JoineryShardsLag
     interval: 1m
     input_series:
@@ -644,7 +644,7 @@ tests:
           - exp_labels: {job: joinery, member: a, severity: warning}
             exp_annotations:
               summary: A reachable owner stays behind
-              runbook: docs/extras/shard-runbook.md#writes-fail-or-lag
+              runbook: docs/extras/shards.md#writes-fail-or-lag
   - name: JoineryShardsWritesFail
     interval: 1m
     input_series:
@@ -664,7 +664,7 @@ tests:
           - exp_labels: {job: joinery, severity: warning}
             exp_annotations:
               summary: More than 1 % of the writes are refused or unknown
-              runbook: docs/extras/shard-runbook.md#writes-fail-or-lag
+              runbook: docs/extras/shards.md#writes-fail-or-lag
   - name: JoineryShardsZonesUnequal
     interval: 1m
     input_series:
@@ -682,7 +682,7 @@ tests:
           - exp_labels: {job: joinery, severity: warning}
             exp_annotations:
               summary: The zones differ in size
-              runbook: docs/extras/shard-runbook.md#changing-members
+              runbook: docs/extras/shards.md#changing-members
   - name: JoineryCheckpointsStalled
     interval: 1m
     input_series:
@@ -814,7 +814,7 @@ tests:
           - exp_labels: {job: joinery, topic: clicks, partition: "0", severity: critical}
             exp_annotations:
               summary: An input of a consumer has stopped
-              runbook: docs/checkpointer/consumer-runbook.md#an-input-has-stopped
+              runbook: docs/checkpointer/runbook.md#an-input-has-stopped
   - name: JoineryOutputWaits
     interval: 1m
     input_series:
@@ -832,7 +832,7 @@ tests:
           - exp_labels: {job: joinery, severity: critical}
             exp_annotations:
               summary: The sink does not take a consumer's output
-              runbook: docs/checkpointer/consumer-runbook.md#output-waits-for-the-sink
+              runbook: docs/checkpointer/runbook.md#output-waits-for-the-sink
   - name: JoineryConsumerLags
     interval: 1m
     input_series:
@@ -848,7 +848,7 @@ tests:
           - exp_labels: {job: joinery, topic: clicks, partition: "0", severity: warning}
             exp_annotations:
               summary: A consumer falls further behind
-              runbook: docs/checkpointer/consumer-runbook.md#a-consumer-lags
+              runbook: docs/checkpointer/runbook.md#a-consumer-lags
   - name: JoineryTimersWait
     interval: 1m
     input_series:
@@ -868,7 +868,7 @@ tests:
           - exp_labels: {job: joinery, partition: "0", severity: warning}
             exp_annotations:
               summary: A quiet topic holds back the timers of a consumer
-              runbook: docs/checkpointer/consumer-runbook.md#timers-do-not-fire
+              runbook: docs/checkpointer/runbook.md#timers-do-not-fire
   - name: JoineryConsumerDeadLetters
     interval: 1m
     input_series:
@@ -884,7 +884,7 @@ tests:
           - exp_labels: {job: joinery, topic: clicks, reason: bad, severity: warning}
             exp_annotations:
               summary: A consumer has new dead letters
-              runbook: docs/checkpointer/consumer-runbook.md#dead-letters
+              runbook: docs/checkpointer/runbook.md#dead-letters
       - {alertname: JoineryConsumerDeadLetters, eval_time: 25m, exp_alerts: []}
       - alertname: JoineryConsumerDeadLetters
         eval_time: 31m
@@ -892,5 +892,5 @@ tests:
           - exp_labels: {job: joinery, topic: clicks, reason: bad, severity: warning}
             exp_annotations:
               summary: A consumer has new dead letters
-              runbook: docs/checkpointer/consumer-runbook.md#dead-letters
+              runbook: docs/checkpointer/runbook.md#dead-letters
       - {alertname: JoineryConsumerDeadLetters, eval_time: 50m, exp_alerts: []}

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// What the examples of docs/extras/aggregates.md take for granted, and then the examples.
+// What the examples of docs/extras/windows.md take for granted, and then the examples.
 #include <stream/aggregate.hpp>
 
 #include <chrono>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// What the examples of docs/extras/archive.md take for granted, and then the examples.
+// What the examples of docs/extras/job-runbook.md take for granted, and then the examples.
 
 #include "own_folder.hpp"
 

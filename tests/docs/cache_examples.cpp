@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// What the example of docs/extras/cache.md takes for granted, and then the example.
+// What the example of docs/extras/databases.md takes for granted, and then the example.
 #include "own_folder.hpp"
 
 #include <extras/cache.hpp>

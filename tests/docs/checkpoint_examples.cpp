@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Runs the examples of docs/core/checkpoint.md.
+// Runs the examples of docs/core/checkpoint-crdt.md.
 #include <crdt/g_counter.hpp>
 #include <doctest/doctest.h>
 #include <gossip/engine.hpp>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The examples of docs/core/checkpoint.md, which checkpoint_examples.cpp runs. They play all
+// The examples of docs/core/checkpoint-crdt.md, which checkpoint_examples.cpp runs. They play all
 // workers on one replica.
 
 // The definitions for the others. Each of 12 key groups counts the records of one input.

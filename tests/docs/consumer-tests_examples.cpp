@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Runs the example of docs/checkpointer/consumer-tests.md, which tests the job of consumer-totals.md.
+// Runs the example of docs/checkpointer/consumer.md, which tests the job of consumer-totals.md.
 #include <crdt/g_counter.hpp>
 #include <crdt/g_map.hpp>
 #include <crdt/hyperloglog.hpp>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// What the examples of docs/extras/files.md take for granted, and then the examples.
+// What the examples of docs/extras/sources.md take for granted, and then the examples.
 #include "../extras/connectors/saved_text.hpp"
 #include "../extras/support/whole_files.hpp"
 #include "own_folder.hpp"

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// What the examples of docs/extras/queues.md take for granted, and then the examples.
+// What the examples of docs/extras/databases.md take for granted, and then the examples.
 #include "../extras/redis/redis_server.hpp"
 #include "own_folder.hpp"
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// What the examples of docs/extras/records.md take for granted, and then the examples.
+// What the examples of docs/extras/databases.md take for granted, and then the examples.
 #include "../extras/stores/record_parts.hpp"
 #include "own_folder.hpp"
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// What the examples of docs/extras/time.md take for granted, and then the examples.
+// What the examples of docs/extras/formats.md take for granted, and then the examples.
 #include <extras/cctz/locate_zone.hpp>
 #include <stream/aggregate.hpp>
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The fixture for the examples of docs/core/watches.md.
+// The fixture for the examples of docs/core/engine.md.
 #include "own_folder.hpp"
 
 #include <chrono>

@@ -19,17 +19,21 @@ if(JOINERY_SLOW_TESTS)
   set_tests_properties(style.core PROPERTIES LABELS style TIMEOUT 600)
 endif()
 
-# The bugs of `scripts/mutate planted` still fit the headers, and the pages' figures their rows.
+# The bugs of `scripts/mutate planted` still fit the headers, the pages' figures their rows, and
+# the links their pages.
 find_package(Python3 3.10 COMPONENTS Interpreter)
 if(Python3_FOUND)
   add_test(NAME style.planted
     COMMAND "${Python3_EXECUTABLE}" -B "${PROJECT_SOURCE_DIR}/tests/mutate/planted.py" --check)
   add_test(NAME style.figures
     COMMAND "${Python3_EXECUTABLE}" -B "${CMAKE_CURRENT_SOURCE_DIR}/figures_test.py")
-  set_tests_properties(style.planted style.figures PROPERTIES LABELS style)
+  add_test(NAME style.links
+    COMMAND "${Python3_EXECUTABLE}" -B "${CMAKE_CURRENT_SOURCE_DIR}/links.py")
+  set_tests_properties(style.planted style.figures style.links PROPERTIES LABELS style)
 else()
   joinery_skip(style.planted "it needs Python 3.10")
   joinery_skip(style.figures "it needs Python 3.10")
+  joinery_skip(style.links "it needs Python 3.10")
 endif()
 
 # Only this version: others lay out some lines differently.

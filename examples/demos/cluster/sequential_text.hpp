@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The sequential program's own reading of a file, by the rules of docs/extras/files.md. It
+// The sequential program's own reading of a file, by the rules of docs/extras/sources.md. It
 // shares no code with extras::text_files, which the workers use, so that each checks the other.
 #pragma once
 

@@ -21,7 +21,7 @@
 namespace joinery::extras {
 
 /// Logs that grow, rotate and are gzipped, as the input of a live job. Each line is a record of
-/// valid UTF-8, decoded as by `text_files`. Link with zlib. docs/extras/logs.md has the limits.
+/// valid UTF-8, decoded as by `text_files`. Link with zlib. docs/extras/sources.md has the limits.
 ///
 /// State      how far each file is read. A file is known by the digest of what was read, so
 ///            renaming and gzip change nothing. Nor does copying: see log_copies.
