@@ -7,7 +7,8 @@ set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS "${version_header
 file(STRINGS "${version_header}" version REGEX "^#define JOINERY_VERSION_[A-Z]+ [0-9]+$")
 list(TRANSFORM version REPLACE ".* " "")
 list(JOIN version "." version)
-project(joinery VERSION ${version} DESCRIPTION "State that many machines change at once" LANGUAGES CXX)
+project(joinery VERSION ${version} LANGUAGES CXX
+  DESCRIPTION "A header-only C++20 toolkit for replicating state with CRDTs and gossip")
 
 # Folder = namespace = target = test folder. Arrows run down only:
 #   extras              what touches the machine or another system

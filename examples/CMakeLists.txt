@@ -97,12 +97,12 @@ endfunction()
 # Each NN_name.cpp is one program and one test. With NN_name.sh or NN_name.py beside it, the test is
 # the script, called with the program.
 file(GLOB sources CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/[0-9][0-9]_*.cpp")
-if(JOINERY_TESTS AND (JOINERY_CI OR NOT JOINERY_ALL_TESTS)) # those of the tutorials
+if(JOINERY_TESTS AND (JOINERY_CI OR NOT JOINERY_ALL_TESTS)) # the README and the tutorials
   set(only_tutorials ON)
   if(JOINERY_SLOW_TESTS)
-    list(FILTER sources INCLUDE REGEX "/(08|21|22|23)_[^/]*$")
+    list(FILTER sources INCLUDE REGEX "/(00|08|21|22|23)_[^/]*$")
   else()
-    list(FILTER sources INCLUDE REGEX "/(08|23)_[^/]*$")
+    list(FILTER sources INCLUDE REGEX "/(00|08|23)_[^/]*$")
   endif()
 endif()
 list(FILTER sources EXCLUDE REGEX "/(14|25)_[^/]*$") # see below
@@ -147,6 +147,7 @@ foreach(source IN LISTS sources)
   endif()
   set_tests_properties(examples.${name} PROPERTIES LABELS examples TIMEOUT 300)
 endforeach()
+set_tests_properties(examples.00_cart PROPERTIES PASS_REGULAR_EXPRESSION "^2 items, 7 visits\n$")
 
 if(JOINERY_CI) # tests/extras/runs kills its workers
   add_subdirectory(processor)
