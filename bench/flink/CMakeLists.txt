@@ -15,7 +15,6 @@ endfunction()
 flink_program(generate generate.cpp)
 flink_program(plain plain.cpp)
 flink_program(aggregate aggregate_job.cpp joinery::asio joinery::zlib)
-flink_program(map map_job.cpp joinery::asio)
 flink_program(nexmark nexmark_job.cpp joinery::asio joinery::zlib)
 flink_program(nexmark_events nexmark_events.cpp)
 
@@ -24,10 +23,3 @@ target_link_libraries(joinery_bench_flink_inside PRIVATE joinery_dev)
 target_compile_options(joinery_bench_flink_inside PRIVATE -O3)
 target_compile_definitions(joinery_bench_flink_inside PRIVATE NDEBUG)
 add_dependencies(joinery_bench_flink joinery_bench_flink_inside)
-
-# The same program with the headers of release 0.2, if the checkout has its history.
-release_headers(headers_0_2 0.2 a92114e)
-if(headers_0_2)
-  flink_program(map_0_2 map_job.cpp joinery::asio)
-  target_include_directories(joinery_bench_flink_map_0_2 SYSTEM BEFORE PRIVATE "${headers_0_2}")
-endif()

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Count and sum by key as docs/extras/finite-jobs.md teaches it. It compiles with release 0.2, too.
+// Count and sum by key as docs/extras/finite-jobs.md teaches it. inside_job.cpp exports it.
 #pragma once
 
 #include "sales.hpp"
@@ -8,7 +8,6 @@
 #include <joinery/crdt/g_map.hpp>
 #include <joinery/crdt/struct.hpp>
 
-#include <map>
 #include <string>
 #include <string_view>
 
@@ -37,6 +36,5 @@ struct job_with {
         });
     }
 };
-using map_job = job_with<std::map<std::string, total>>;
 
 } // namespace sales

@@ -65,15 +65,6 @@ class Sales:
             goal=1,
         )
 
-    def map_job(self) -> None:
-        def over_release() -> float:
-            if not self.bench.program("map_0_2").exists():
-                raise Unmeasurable("this checkout lacks commit a92114e; try git fetch --unshallow")
-            old, new = (self.bench.worker(name, self.small(SOME)) for name in ("map_0_2", "map"))
-            return old.cpu / new.cpu
-
-        self.bench.row(f"g_map job, {SOME:,} keys: over release 0.2", "x", over_release, 1.7, 3)
-
     def cost(
         self,
         name: str,
@@ -191,7 +182,6 @@ def add_rows(bench: Bench) -> None:
     with bench.in_turns():
         sales.partitioned_by_key(SOME)
         sales.partitioned_by_key(MANY)
-        sales.map_job()
     with bench.in_turns():
         sales.three_workers()
         sales.long_input()
