@@ -210,9 +210,11 @@ void byte_rows(bench::rows& rows, const settings& how, pair_of& sides) {
     beside("d8", n, 8, d8);
     rows.figure("d8 bytes", "B", d8.bytes, {200, 200});
     rows.figure("d8 messages", "", d8.messages, {2, 2});
+    rows.plain("d8 round trips", "", d8.knowing / 2);
     const auto d100 = mean(sides, 100, large, how);
     beside("d100", n, 100, d100);
     rows.figure("d100 bytes", "B", d100.bytes, {1600, 1250});
+    rows.plain("d100 round trips", "", d100.knowing / 2);
     const auto d1000 = mean(sides, 1000, large, how);
     beside("d1000", n, 1000, d1000);
     rows.figure("d1000 bytes", "B", d1000.bytes, {12'000, 10'800});
