@@ -25,7 +25,7 @@ using namespace std::chrono_literals;
 
 [[maybe_unused]] void run(rd_kafka_t* client, extras::consumer<std::string>& loop,
                           extras::kafka_source& profiles, stream::keyed_state& state) {
-    example_3::read_profiles(loop, profiles, state.table<std::string, std::string>(1));
+    example_4::read_profiles(loop, profiles, state.table<std::string, std::string>(1));
     example_7::run(client, "brokers", loop, [](const extras::consumer_record&) {});
 }
 
@@ -42,7 +42,7 @@ constexpr stream::timestamp noon = std::chrono::sys_days(2026y / 1 / 31) + 12h;
 TEST_CASE("a reminder comes after 30 seconds by the clock") {
     driver test;
     auto& orders = test.topic(1);
-    example_2::remind(test.loop(), test.state(), test.output(), orders);
+    example_3::remind(test.loop(), test.state(), test.output(), orders);
     orders.push(0, {.key = "order", .timestamp = noon});
     test.advance_clock(29s);
     test.commit();
@@ -57,7 +57,7 @@ TEST_CASE("rates are set and erased, and a query finds a committed count") {
     auto& topic = test.topic(1);
     auto& clicks = test.topic(4);
     std::map<std::string, double> rates;
-    example_4::read_rates(test.loop(), topic, rates);
+    example_5::read_rates(test.loop(), topic, rates);
     const auto counts = test.state().table<std::string, std::uint64_t>(1);
     test.loop().read("clicks", clicks, [&](const extras::consumer_record& click) {
         ++counts.update(click.group, click.key);
@@ -69,13 +69,13 @@ TEST_CASE("rates are set and erased, and a query finds a committed count") {
     clicks.push(extras::kafka_partition("anna", 4), {.key = "anna"});
     test.commit();
     CHECK(rates == std::map<std::string, double>{{"USD", 0.5}});
-    CHECK(example_5::count_of(test.loop(), counts, "anna", 4) == "1");
+    CHECK(example_6::count_of(test.loop(), counts, "anna", 4) == "1");
 }
 
 TEST_CASE("a window by key is emitted once, and then rejects its records") {
     driver test;
     auto& clicks = test.topic(1);
-    example_6::count_by_minute(test.loop(), test.state(), test.output(), clicks);
+    example_2::count_by_minute(test.loop(), test.state(), test.output(), clicks);
     for (const auto time : {0s, 59s, 60s, 30s})
         clicks.push(0, {.key = "anna", .timestamp = noon + time});
     test.end();
