@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // A backend of your own, with a row for each append and a transaction for each batch.
-// docs/extras/replica.md explains it.
+// docs/internals/replica.md explains it.
 #include "own_folder.hpp"
 
 #include <extras/folder.hpp>
