@@ -67,6 +67,7 @@ joinery_page(runtime keyed-state joinery::sqlite PROGRAMS IN docs/checkpointer/k
 joinery_page(runtime logs joinery::zlib IN docs/extras/sources.md)
 joinery_page(runtime nats joinery::nats IN docs/extras/nats.md)
 joinery_page(runtime own-connector IN docs/extras/sources.md)
+joinery_page(runtime own-transport PROGRAMS IN docs/core/engine.md)
 joinery_page(runtime service joinery::sodium joinery_httplib PROGRAMS IN docs/extras/service.md)
 joinery_page(runtime sinks joinery::sqlite IN docs/extras/sinks.md)
 joinery_page(runtime time joinery::cctz IN docs/extras/formats.md)

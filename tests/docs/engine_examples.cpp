@@ -16,7 +16,7 @@ namespace crdt = joinery::crdt;
 namespace gossip = joinery::gossip;
 
 struct cart {
-    BOOST_HANA_DEFINE_STRUCT(cart, (crdt::or_set<std::string>, items), (crdt::g_counter, total));
+    BOOST_HANA_DEFINE_STRUCT(cart, (crdt::or_set<std::string>, items), (crdt::g_counter, visits));
     bool operator==(const cart&) const = default;
 };
 
