@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// What the checkpointer's epochs cost, and how soon it recovers. README.md has the methods.
+// What the checkpointer's epochs cost, and how soon it recovers. See checkpointer/README.md.
 
 #include "checkpointer/epochs.hpp"
 #include "checkpointer/example.hpp"

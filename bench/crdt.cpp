@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The rows of crdt/: see README.md for the method.
+// The rows of crdt/: see crdt/README.md for the method.
 #include "crdt/allocations.hpp"
 #include "crdt/counters.hpp"
 #include "crdt/indexed.hpp"

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// What keyed state costs in bytes, time and memory. README.md has the methods.
+// What keyed state costs in bytes, time and memory. keyed_state/README.md has the methods.
 
 #include "keyed_state/counted.hpp"
 #include "keyed_state/flink.hpp"

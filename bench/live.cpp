@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Live jobs as processes of examples/nexmark, see README.md.
+// Live jobs as processes of examples/nexmark, see live/README.md.
 #include "../examples/nexmark/sequential.hpp"
 #include "live/job.hpp"
 #include "live/kafka.hpp"

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Three replicas beside a Redis primary with two replicas; README.md says what is counted.
+// Three replicas beside a Redis primary with two replicas. See replica/README.md.
 #include "measure.hpp"
 #include "pekko/compare.hpp"
 #include "replica/cluster.hpp"

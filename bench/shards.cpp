@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Shards beside a bare loop, full replicas, Redis and Valkey; README.md says what is counted.
+// Shards beside a bare loop, full replicas, Redis and Valkey. See shards/README.md.
 #include "measure.hpp"
 #include "rows.hpp"
 #include "shards/in_process.hpp"

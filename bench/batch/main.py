@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Jobs beside DuckDB, Polars and ClickHouse. scripts/bench runs this; see ../README.md."""
+"""Jobs beside DuckDB, Polars and ClickHouse. scripts/bench runs this; see README.md."""
 
 import os
 import shutil

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // extras::consumer from Kafka to Kafka, beside Kafka Streams and with its further features. See
-// ../README.md.
+// README.md.
 #include "../rows.hpp"
 #include "features.hpp"
 #include "gaps.hpp"

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Jobs beside Apache Flink. scripts/bench builds the programs and runs this; see ../README.md."""
+"""Jobs beside Apache Flink. scripts/bench builds the programs and runs this; see README.md."""
 
 import tempfile
 from pathlib import Path

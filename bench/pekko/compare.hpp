@@ -12,7 +12,7 @@
 #include <string>
 #include <vector>
 
-// The rows beside Apache Pekko Distributed Data; ../README.md says what is counted.
+// The rows beside Apache Pekko Distributed Data; README.md says what is counted.
 namespace joinery::bench::pekko {
 
 struct comparison {

@@ -16,7 +16,7 @@ import java.util.concurrent.TimeUnit;
 public final class Pod {
     private static final long ACCEPTABLE_LAG = 10_000;
 
-    /** ../../README.md gives the reason for each. */
+    /** ../README.md gives the reason for each. */
     private static final List<String> SETTINGS =
             List.of(
                     "num.standby.replicas=1",

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The engine's matrix of scenes, on the work tree and on a release. See bench/README.md."""
+"""The engine's matrix of scenes, on the work tree and on a release. See README.md."""
 
 import argparse
 import os
