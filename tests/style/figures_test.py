@@ -50,8 +50,7 @@ class Figures(unittest.TestCase):
         command = [sys.executable, "-B", self.copy / "scripts/chart"]
         for number, values in enumerate(files):
             rows = [
-                {"name": name, "value": value, "better": "more", "holds": False}
-                for name, value in values.items()
+                {"name": name, "value": value, "holds": False} for name, value in values.items()
             ]
             command.append(self.copy / f"{number}.json")
             command[-1].write_text(json.dumps(rows))
@@ -75,8 +74,22 @@ class Figures(unittest.TestCase):
         self.assertEqual(self.chart(everything, {row: 1234}, {row: 0}), [])
         for page in PAGES[:2]:
             self.assertIn("changelog | 1,200 × |", (self.copy / page).read_text(encoding="utf-8"))
-        self.assertIn("Polars' | 0.14 × |", (self.copy / PAGES[0]).read_text("utf-8"))
-        self.assertIn(">7.0 ×<", (self.copy / PAGES[2]).read_text(encoding="utf-8"))
+        self.assertIn(">1,200 ×<", (self.copy / PAGES[2]).read_text(encoding="utf-8"))
+
+    def test_a_ratio_of_rates_is_shown_as_one_of_costs(self):
+        self.chart(dict.fromkeys(self.chart({}), 1), {"Nexmark q5 over Flink": 4})
+        self.assertIn("against Flink | 0.25 × |", (self.copy / PAGES[1]).read_text("utf-8"))
+        self.assertIn(">0.25 ×<", (self.copy / PAGES[2]).read_text("utf-8"))
+
+    def test_a_ratio_is_that_of_the_figures_printed_beside_it(self):
+        rate, delay = "a steady rate: records a CPU second", "a steady rate: p99 to visible output"
+        ours = {f"{rate}, Joinery": 204, f"{delay}, Joinery": 1.04}
+        theirs = {f"{rate}, Kafka Streams": 50.4, f"{delay}, Kafka Streams": 1.96}
+        self.chart(ours | theirs)
+        page = (self.copy / PAGES[1]).read_text("utf-8")
+        self.assertIn("| 200 k | 50 k | 0.25 × |", page)
+        self.assertIn("| 1.0 s | 2.0 s | 0.50 × |", page)
+        self.assertIn("Kafka Streams | 0.25 × |", (self.copy / PAGES[0]).read_text("utf-8"))
 
 
 if __name__ == "__main__":
