@@ -13,11 +13,21 @@ import reference
 root = pathlib.Path(__file__).resolve().parent.parent.parent
 described, source = map(pathlib.Path, sys.argv[1:])
 
-# The menu is the index page: a heading, and the pages that its section links.
+def links_of(index: str, text: str) -> list[str]:
+    """The pages that a part of an index links, without their suffix."""
+    paths = [(root / index).parent / link for link in re.findall(r"\]\(([^)]+)\.md\)", text)]
+    return [str(path.resolve().relative_to(root)) for path in paths]
+
+# The menu has the sections of the manual's index, and then the indexes of the other books.
 menu = {"Manual": "docs/README"}
 for section in (root / "docs/README.md").read_text().split("\n## ")[1:]:
-    paths = [(root / "docs" / link).resolve() for link in re.findall(r"\]\(([^)]+)\.md\)", section)]
-    menu[section.partition("\n")[0]] = " ".join(str(path.relative_to(root)) for path in paths)
+    menu[section.partition("\n")[0]] = " ".join(links_of("docs/README.md", section))
+books = {}
+for index in ("docs/extras/README", "docs/internals/README"):
+    in_manual = " ".join(menu.values()).split()
+    linked = links_of(index, (root / f"{index}.md").read_text())
+    books[index] = [name for name in dict.fromkeys(linked) if name not in in_manual]
+menu["Other books"] = " ".join(books)
 outside_menu = "---\norphan: true\n---\n"
 languages = {".cpp": "cpp", ".hpp": "cpp", ".inc": "cpp", ".sh": "sh", ".py": "python"}
 
@@ -69,13 +79,16 @@ def headers():
     return [f"reference/{module}" for module in sorted(modules)]
 
 menu["Headers"] = " ".join(headers())
-named = {"README", *" ".join(menu.values()).split()}
-for path in root.glob("docs/*/*.md"):
+named = {"README", *" ".join(menu.values()).split()}.union(*books.values())
+for path in root.glob("docs/**/*.md"):
     if str(path.relative_to(root).with_suffix("")) not in named:
-        sys.exit(f"docs/README.md does not link {path}")
+        sys.exit(f"no index links {path}")
 shown = set()
 for each in sorted(named):
     if (root / f"{each}.md").is_file():
         show(f"{each}.md")
 with (source / "README.md").open("a") as first:
     first.writelines(contents(caption, names.split()) for caption, names in menu.items())
+for index, names in books.items():
+    with (source / f"{index}.md").open("a") as book:
+        book.write(contents("Pages", [f"/{name}" for name in names]))

@@ -105,7 +105,7 @@ def compare(name, programs, rules, paths, lines):
         if has_list and not any(change in CHANGES[each] for each in newer):
             wrong += report(f"{name} under the defaults", places, before, after)
         else:
-            print(f"  {len(places)} changed: {change or 'see docs/upgrade.md'}")
+            print(f"  {len(places)} changed: {change or 'see the job rules in CHANGELOG.md'}")
     return wrong
 
 

@@ -32,7 +32,7 @@
 namespace multiples_test {
 
 // Large values of the smallest elements: the most memory for the fewest bytes, within what
-// SECURITY.md states. What is refused late costs no more than what is accepted.
+// docs/internals/security.md states. What is refused late costs no more than what is accepted.
 
 namespace {
 

@@ -304,7 +304,7 @@ TEST_CASE("The key follows from the secret, and clocks may differ by a minute fr
     CHECK(receiver.open(sealed, opened, 1'061'000) == gossip::seal_status::wrong_time);
     CHECK(receiver.open(sealed, opened, 1'060'000) == gossip::seal_status::ok);
 
-    // The derivation of SECURITY.md, which other releases must share.
+    // The derivation of docs/internals/security.md, which other releases must share.
     const auto who = holder_of(std::byte{1});
     std::vector<std::byte> key(32);
     const std::string nonce = "joinery seal";
