@@ -16,7 +16,7 @@ struct cart { // a struct of CRDTs is a CRDT
 };
 
 int main() {
-    const auto anna = crdt::replica_id::of("anna", 1); // a writer's name and incarnation
+    const auto anna = crdt::replica_id::of("anna", 1); // a name, and a number for this start
     const auto bert = crdt::replica_id::of("bert", 1);
     cart a;
     cart b;
