@@ -76,6 +76,7 @@ inline std::uint64_t number(const json& in, const char* path) {
     return whole_number(text(in, path)).value_or(0);
 }
 
+// cereal's base64 reads a global std::string, so it crashes in the constructor of a static object.
 inline constexpr std::string_view digits =
     "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 

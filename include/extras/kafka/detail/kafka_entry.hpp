@@ -1,15 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../../stream/message.hpp"
 #include "kafka_handle.hpp"
 
 #include <algorithm>
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <cstring>
 #include <librdkafka/rdkafka.h>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace joinery::extras::detail {
 
@@ -62,6 +65,27 @@ struct kafka_entry {
         value = packed.substr(sizeof head + key.size(), length(head.value_size));
     }
     std::size_t size() const { return sizeof head + key.size() + value.size(); }
+
+    /// Moves this record's headers from the front of `unread` to `headers`. The message refers to
+    /// that vector, and to the packed bytes.
+    stream::message take_message(std::string_view& unread,
+                                 std::vector<stream::header>& headers) const {
+        headers.clear();
+        for (std::int32_t i = 0; i < head.headers; ++i) {
+            const kafka_entry header(unread);
+            unread.remove_prefix(header.size());
+            headers.push_back({header.key, header.value});
+        }
+        stream::message record{head.offset, value, key};
+        if (head.time >= 0)
+            record.timestamp = stream::timestamp(std::chrono::milliseconds(head.time));
+        if (head.headers == unreadable)
+            record.problem = "the headers of the message cannot be read";
+        record.headers = headers;
+        record.has_null_key = head.key_size == null_size;
+        record.has_null_value = head.value_size == null_size;
+        return record;
+    }
 
 private:
     static std::size_t length(std::int32_t size) {

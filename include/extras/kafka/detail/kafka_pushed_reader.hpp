@@ -220,25 +220,11 @@ private:
         const bool is_kept = unread_.front() == kept_tag;
         verifier_.on_record(unread_.substr(1));
         consume(entry);
-        headers_.clear();
-        for (std::int32_t i = 0; i < entry.head.headers; ++i) {
-            const kafka_entry header(unread_);
-            unread_.remove_prefix(header.size());
-            headers_.push_back({header.key, header.value});
-        }
+        stream::message record = entry.take_message(unread_, headers_);
         next_ = (std::max)(next_, entry.head.offset + 1);
         at_end_since_.reset();
         last_error_ = no_error;
         if (!is_kept) return std::nullopt;
-
-        stream::message record{entry.head.offset, entry.value, entry.key};
-        if (entry.head.time >= 0)
-            record.timestamp = stream::timestamp(std::chrono::milliseconds(entry.head.time));
-        if (entry.head.headers == kafka_entry::unreadable)
-            record.problem = "the headers of the message cannot be read";
-        record.headers = headers_;
-        record.has_null_key = entry.head.key_size == kafka_entry::null_size;
-        record.has_null_value = entry.head.value_size == kafka_entry::null_size;
         return record;
     }
     // The client reports the last stable offset, which lies after markers and aborted records.

@@ -133,21 +133,7 @@ private:
     stream::message take_record(const kafka_entry& record) {
         verifier_.on_record(unread_);
         unread_.remove_prefix(record.size());
-        headers_.clear();
-        for (std::int32_t i = 0; i < record.head.headers; ++i) {
-            const kafka_entry header(unread_);
-            unread_.remove_prefix(header.size());
-            headers_.push_back({header.key, header.value});
-        }
-        stream::message found{record.head.offset, record.value, record.key};
-        if (record.head.time >= 0)
-            found.timestamp = stream::timestamp(std::chrono::milliseconds(record.head.time));
-        if (record.head.headers == kafka_entry::unreadable)
-            found.problem = "the headers of the message cannot be read";
-        found.headers = headers_;
-        found.has_null_key = record.head.key_size == kafka_entry::null_size;
-        found.has_null_value = record.head.value_size == kafka_entry::null_size;
-        return found;
+        return record.take_message(unread_, headers_);
     }
     // Whether the next entry may be used. A first record has nothing to be checked against, so the
     // check then comes before the second.
