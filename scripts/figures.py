@@ -335,11 +335,11 @@ CHART: dict[str, dict[str, str | Figure]] = {
 }
 
 README: Tables = {
-    "finding 1,000 differences": fixed(0, "d1000 bytes"),
-    "gossip on 10 nodes: bytes": [BESIDE_GOSSIP["bytes on 10 nodes, against chitchat"]],
-    "exactly-once counting": [over_streams(STEADY)],
-    "checkpoints when 1 %": [INCREMENTAL],
-    "the same, beside Flink's changelog": [CHANGELOG],
+    "traffic to find 1,000 differences": fixed(0, "d1000 bytes"),
+    "gossip traffic on 10 nodes": [BESIDE_GOSSIP["bytes on 10 nodes, against chitchat"]],
+    "CPU time to count exactly once": [over_streams(STEADY)],
+    "bytes per checkpoint": [INCREMENTAL],
+    "the same": [CHANGELOG],
 }
 
 PAGES = {

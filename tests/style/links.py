@@ -28,7 +28,7 @@ def files():
 
 @functools.cache
 def anchors(page):
-    """Those that GitHub and the site give to headings. The numbers of repeated ones are left out."""
+    """Those that GitHub and the site give to headings, except for repeated headings."""
     headings = re.findall(r"^#+ (.*)$", CODE.sub("", page.read_text("utf-8")), re.MULTILINE)
     return {re.sub(r"[^\w -]", "", heading.lower()).replace(" ", "-") for heading in headings}
 

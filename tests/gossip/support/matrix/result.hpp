@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <stdexcept>
 
-// What a run of a scene has measured. bench/README.md explains the figures.
+// What a run of a scene has measured. bench/gossip/matrix/README.md explains the figures.
 namespace gossip_matrix {
 
 inline double in_ms(duration time) {
