@@ -7,6 +7,7 @@ search has an index that works without a server.
 import html.parser
 import pathlib
 import re
+import shutil
 import subprocess
 import sys
 import urllib.parse
@@ -36,6 +37,7 @@ def is_elsewhere(address):
     return re.match(r"([a-z]+:)?//", address) is not None
 
 
+shutil.rmtree(folder, ignore_errors=True)
 ran = subprocess.run([script, folder], capture_output=True, text=True)
 if ran.returncode != 0 or "WARNING" in ran.stderr:
     wrong.append(ran.stderr)
