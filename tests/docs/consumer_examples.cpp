@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// Compiles the examples of docs/checkpointer/consumer.md. tests/extras/runs has a consumer on a broker.
+// Compiles the examples of docs/checkpointer/consumer.md.
+// tests/extras/runs has a consumer on a broker.
 #include <doctest/doctest.h>
 #include <extras/consumer.hpp>
 #include <extras/consumer_driver.hpp>
