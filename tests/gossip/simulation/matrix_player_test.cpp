@@ -54,6 +54,14 @@ TEST_CASE("a scene may repeat an action, name a zone and override an option") {
     CHECK(parsed.actions[3].who.listed == std::set<std::size_t>{1, 4});
 }
 
+TEST_CASE("zones may have different sizes") {
+    const scene parsed = parse_scene("zone_sizes=3,2,1 0:kill:z1");
+    CHECK(parsed.given.nodes == 6);
+    CHECK(parsed.actions.at(0).who.listed == std::set<std::size_t>{3, 4});
+    CHECK_THROWS_AS(parse_scene("zone_sizes=3,2 nodes=6"), bad_scene);
+    CHECK_THROWS_AS(parse_scene("zone_sizes="), bad_scene);
+}
+
 TEST_CASE("the error of a bad scene names the word and its fault") {
     const std::vector<std::pair<const char*, const char*>> errors{
         {"node=3", "node=3: there is no option \"node\""},

@@ -23,7 +23,8 @@ public:
           bytes_in_warmup_(given.nodes) {
         for (std::size_t node = 0; node < given.nodes; ++node) {
             machine added(node, given, history);
-            const bool alternates = given.mixed && (node / given.zones + given.seed) % 2 == 0;
+            const std::size_t place = given.layout.empty() ? node / given.zones : node;
+            const bool alternates = given.mixed && (place + given.seed) % 2 == 0;
             added.release_index = alternates || node + given.other >= given.nodes ? 1 : 0;
             net_.add(address_of(node), std::move(added));
             // The network has distances only between zones, so there each node is a zone.
@@ -109,7 +110,7 @@ private:
             case verb::burst:
                 if (running) running->request_burst(static_cast<std::size_t>(amount), now());
                 return;
-            case verb::mute: at.is_muted = true; return;
+            case verb::mute: at.is_muted = true; return history_.mute(node);
             case verb::cut:
                 for (const std::size_t to : choose(due.whom)) net_.cut(node, to);
                 return;
@@ -139,7 +140,7 @@ private:
             const auto leaf = static_cast<std::size_t>(least - bytes.begin());
             const auto hub = given_.hub.value_or(static_cast<std::size_t>(most - bytes.begin()));
             if (who.by == kind::hub_zone)
-                last_chosen_ = members_of_zone(hub % given_.zones, given_);
+                last_chosen_ = members_of_zone(given_.zone_of(hub), given_);
             else
                 last_chosen_ = {who.by == kind::hub ? hub : leaf};
         }
@@ -165,7 +166,7 @@ private:
         paths_[node].delay = delay;
         const auto self = static_cast<std::uint32_t>(node);
         for (std::uint32_t other = 0; other < given_.nodes; ++other) {
-            const bool is_local = self % given_.zones == other % given_.zones;
+            const bool is_local = given_.zone_of(self) == given_.zone_of(other);
             const duration one_way =
                 (is_local ? given_.delay : given_.zone_delay) + delay + paths_[other].delay;
             net_.lines().distance(self, other, one_way);

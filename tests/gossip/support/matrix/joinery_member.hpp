@@ -78,8 +78,10 @@ public:
         return outgoing{std::move(next->to), next->size};
     }
     void poll_events() override {
-        while (const auto event = node_.poll_event())
+        while (const auto event = node_.poll_event()) {
             if (event->kind == gossip::event_kind::handed_over) has_left_ = true;
+            ++events_["event." + std::string(name_of(event->kind))];
+        }
     }
 
     bool begin_store() override {
@@ -137,6 +139,7 @@ public:
     std::uint64_t digest() const override { return node_.root().lo ^ node_.context_digest().lo; }
 
     void add_statistics(named_numbers& sums) const override {
+        for (const auto& [name, count] : events_) sums[name] += count;
         const auto counts = node_.statistics();
         // Not every release has every counter.
 #define JOINERY_ADD_COUNTER(name)                                                                  \
@@ -190,6 +193,7 @@ private:
     bool is_causal_;
     bool has_left_ = false;
     std::uint64_t last_birth_;
+    named_numbers events_;
     gossip::watch_handle watch_;
     std::deque<gossip::store_request> stores_;
     std::map<write_id, gossip::ticket> tickets_;
@@ -217,6 +221,7 @@ inline gossip::identity identity_of(const member_setup& setup, std::mt19937_64& 
 template <class Config>
 void configure(Config& config, const member_options& given) {
     config.interval = given.interval;
+    config.fanout = given.fanout.value_or(config.fanout);
     config.relay_bytes = given.relay_bytes.value_or(config.relay_bytes);
     config.push_bytes = given.push_bytes.value_or(config.push_bytes);
     config.bulk_bytes = given.bulk_bytes.value_or(config.bulk_bytes);

@@ -35,12 +35,14 @@ public:
     ledger(result& into, duration begin, bool is_causal)
         : result_(into), begin_(begin), is_causal_(is_causal) {
         for (const std::string& name : violations) into.totals[name] = 0;
+        into.totals["unsent"] = 0;
     }
 
     /// It lives as long as the ledger.
     view& add_view(const view& initial) { return views_.emplace_back(initial); }
     std::size_t view_count() const { return views_.size(); }
     void impair(std::size_t node) { impaired_.insert(node); }
+    void mute(std::size_t node) { muted_.insert(node); }
 
     key_id new_key() {
         last_writes_.push_back(0);
@@ -123,6 +125,7 @@ private:
     void time_delivery(write& sent, const view& to, duration now) {
         if (sent.by == &to || sent.at < begin_ || sent.at < to.started + start_grace) return;
         const duration taken = now - sent.at;
+        if (muted_.contains(sent.by->node) && !impaired_.contains(to.node)) quiet_delay_.add(taken);
         if (impaired_.contains(sent.by->node) || impaired_.contains(to.node))
             return impaired_delay_.add(taken);
         delay_.add(taken);
@@ -134,6 +137,7 @@ private:
     histogram& delay_ = result_.latencies["delay"];
     histogram& local_delay_ = result_.latencies["local"];
     histogram& impaired_delay_ = result_.latencies["impaired"];
+    histogram& quiet_delay_ = result_.latencies["quiet"];
     histogram& to_all_ = result_.latencies["to_all"];
     histogram& ack_ = result_.latencies["ack"];
     histogram& ready_ = result_.latencies["ready"];
@@ -142,7 +146,7 @@ private:
     duration begin_;
     bool is_causal_;
     std::deque<view> views_;
-    std::set<std::size_t> impaired_;
+    std::set<std::size_t> impaired_, muted_;
     std::vector<write> writes_ = std::vector<write>(1);            // by id
     std::vector<write_id> last_writes_ = std::vector<write_id>(1); // by key
     std::size_t measured_writes_ = 0;

@@ -114,7 +114,7 @@ public:
 private:
     static constexpr std::size_t header_bytes = 28;
 
-    std::size_t zone_of(std::size_t node) const { return node % given_.zones; }
+    std::size_t zone_of(std::size_t node) const { return given_.zone_of(node); }
 
     void end_process() {
         process_->node().add_statistics(ended_statistics_);

@@ -37,6 +37,7 @@ struct member_options {
     bool causal = false;  ///< an or_map of mv_registers, and not an lww_map
     duration interval = std::chrono::milliseconds(200);
     std::optional<std::size_t> relay_bytes, push_bytes, bulk_bytes;
+    std::optional<unsigned> fanout;
     std::optional<bool> spanning_tree, compression;
 };
 

@@ -5,6 +5,7 @@
 
 #include <cmath>
 #include <cstdlib>
+#include <sstream>
 #include <stdexcept>
 
 // The words NAME=NUMBER of a scene.
@@ -54,12 +55,18 @@ struct options {
     bool named_zones = true; ///< whether the members know their zones
     double uplink = 0;       ///< MB/s of each member; 0: unlimited
     duration queue = 100ms;  ///< what a limited link buffers
+    /// The zone of each member, if they are uneven. `zone_sizes=4,1` sets this, nodes and zones.
+    std::vector<std::size_t> layout;
 
     // The machines
     duration disk_time = 2ms;  ///< of a write; a scene calls it `disk`
     duration turn = 0ms;       ///< between two turns of a member's loop, on average
     double cpu = 0;            ///< microseconds for each kB that a member receives or writes
     std::size_t socket = 2000; ///< datagrams that can wait for a turn
+
+    std::size_t zone_of(std::size_t node) const {
+        return layout.empty() ? node % zones : layout.at(node);
+    }
 };
 
 inline constexpr double largest_number = 1e9;
@@ -87,6 +94,15 @@ inline duration times(double count, duration unit) {
     return duration(std::llround(count * static_cast<double>(unit.count())));
 }
 
+inline void set_zone_sizes(options& all, const std::string& sizes) {
+    std::istringstream list(sizes + ',');
+    all.layout.clear();
+    all.zones = 0;
+    for (std::string size; std::getline(list, size, ','); ++all.zones)
+        all.layout.insert(all.layout.end(), parse_count(size, 1, 1000), all.zones);
+    all.nodes = parse_count(std::to_string(all.layout.size()), 2, 1000);
+}
+
 inline void set_option(options& all, const std::string& name, const std::string& value) {
     const auto flag = [&] { return parse_count(value, 0, 1) == 1; };
     const auto share = [&] { return parse_number(value, 0, 1); };
@@ -97,6 +113,7 @@ inline void set_option(options& all, const std::string& name, const std::string&
         {"replica", [&] { all.member.replica = flag(); }},
         {"causal", [&] { all.member.causal = flag(); }},
         {"interval", [&] { all.member.interval = times(parse_number(value, 1), 1ms); }},
+        {"fanout", [&] { all.member.fanout = static_cast<unsigned>(parse_count(value, 1)); }},
         {"relay_bytes", [&] { all.member.relay_bytes = parse_count(value); }},
         {"push_bytes", [&] { all.member.push_bytes = parse_count(value); }},
         {"bulk_bytes", [&] { all.member.bulk_bytes = parse_count(value); }},
@@ -126,6 +143,7 @@ inline void set_option(options& all, const std::string& name, const std::string&
         {"loss", [&] { all.loss = share(); }},
         {"duplication", [&] { all.duplication = share(); }},
         {"zones", [&] { all.zones = parse_count(value, 1); }},
+        {"zone_sizes", [&] { set_zone_sizes(all, value); }},
         {"named_zones", [&] { all.named_zones = flag(); }},
         {"uplink", [&] { all.uplink = parse_number(value); }},
         {"queue", [&] { all.queue = time(1ms); }},
@@ -141,6 +159,9 @@ inline void set_option(options& all, const std::string& name, const std::string&
 /// Throws if the options contradict each other.
 inline void check_options(const options& all) {
     if (all.zones > all.nodes) throw bad_scene("there are more zones than nodes");
+    if (!all.layout.empty() &&
+        (all.nodes != all.layout.size() || all.zones != all.layout.back() + 1))
+        throw bad_scene("nodes or zones contradicts zone_sizes");
     if (all.writers > all.nodes) throw bad_scene("there are more writers than nodes");
     if (all.other > all.nodes) throw bad_scene("other is more than nodes");
     if (all.hub && *all.hub >= all.nodes) throw bad_scene("hub is not among the nodes");

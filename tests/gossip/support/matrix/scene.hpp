@@ -66,7 +66,8 @@ inline std::vector<std::string> split(const std::string& text, char separator) {
 
 inline std::set<std::size_t> members_of_zone(std::size_t zone, const options& given) {
     std::set<std::size_t> members;
-    for (std::size_t node = zone; node < given.nodes; node += given.zones) members.insert(node);
+    for (std::size_t node = 0; node < given.nodes; ++node)
+        if (given.zone_of(node) == zone) members.insert(node);
     return members;
 }
 
