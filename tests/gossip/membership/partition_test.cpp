@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // How soon the sides of a partition give each other up and meet again, and what is no partition.
+// Has generated cases.
 #include "../support/members.hpp"
 
 #include <doctest/doctest.h>
@@ -73,6 +74,28 @@ TEST_CASE("a member with a poor network does not give up the others together") {
     }
     net.run_for(30s);
     CHECK(count_of(take_events(net.engine(0)), event_kind::member_down) <= 2);
+}
+
+TEST_CASE("nobody is declared dead while some members reach both sides of a partial partition") {
+    for (const std::uint64_t seed : scenario_seeds(12)) {
+        INFO("JOINERY_SEED=" << seed);
+        member_network net = members_of(12, seed, {0, 0, 1ms, 5ms});
+        REQUIRE(agree_within(net, 12, 60s));
+        for (const std::size_t left : up_to(4))
+            for (const std::size_t right : up_to(8, 4)) {
+                net.cut(left, right);
+                net.cut(right, left);
+            }
+        net.run_for(20min);
+        std::size_t deaths = 0, suspicions = 0;
+        for (const std::size_t each : up_to(12)) {
+            const auto events = take_events(net.engine(each));
+            deaths += count_of(events, event_kind::member_down);
+            suspicions += count_of(events, event_kind::member_suspect);
+        }
+        CHECK(deaths == 0);
+        CHECK(suspicions < 40);
+    }
 }
 
 TEST_CASE("dead names do not delay the healing of a partition") {

@@ -57,9 +57,10 @@ struct member {
     std::array<member_id, 2> mourners{};  ///< and who that it is dead
     unsigned recoveries = 0; ///< how often it has answered after all, until a calm minute
     time_point recovered;
-    unsigned tries = 0;    ///< questions in a row without an answer
-    bool doubted = false;  ///< somebody else has no answer from it
-    bool replaced = false; ///< another run has its name or its address
+    member_id helper = nobody; ///< that has last brought a datagram from it
+    unsigned tries = 0;        ///< questions in a row without an answer
+    bool doubted = false;      ///< somebody else has no answer from it
+    bool replaced = false;     ///< another run has its name or its address
 
     crdt::replica_id earlier_id; ///< of another run of this name
     unsigned reuse_notices = 0;  ///< how often it was told that it has that id too

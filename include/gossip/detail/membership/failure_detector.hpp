@@ -81,6 +81,8 @@ public:
         ask(m, self.now());
     }
     void helped() { asking_.helped(); }
+    /// The helper has brought a datagram from the member, so it reaches both ends.
+    void note_helper(member& from, member_id helper) { from.helper = last_helper_ = helper; }
 
     /// It has answered a question, after so long.
     void answered(this_member& self, member& m, duration trip) {
@@ -147,17 +149,27 @@ private:
         // Two that it does not answer at once are enough for a suspicion.
         if (std::exchange(m.doubted, false) && m.known.status == member_status::alive)
             suspect(self, m);
+        ask_helpers(self, m);
+    }
+    // In a partial partition few members reach both ends, so one that has done so is asked first.
+    void ask_helpers(this_member& self, member& m) {
         std::array<member_id, 8> asked{};
+        std::size_t count = 0;
+        const auto ask_helper = [&](member_id number) {
+            member* helper = self.find(number);
+            if (helper == nullptr || helper == &m || !helper->live()) return;
+            if (helper->known.status != member_status::alive) return;
+            if (std::find(asked.begin(), asked.end(), number) != asked.end()) return;
+            asked[count++] = number;
+            ++self.counts.indirect_probes;
+            self.send(*helper, carry_message{m.run, m.known.address, self.sealed(m, kind::ping)});
+        };
         const auto& live = self.links.roster.live();
         const std::size_t most = live.empty() ? 0 : (std::min)(self.settings.helpers, 8U);
-        for (std::size_t tries = 3 * most, count = 0; tries > 0 && count < most; --tries) {
-            member& helper = *self.find(live[self.chance.below(live.size())]);
-            if (&helper == &m || helper.known.status != member_status::alive) continue;
-            if (std::find(asked.begin(), asked.end(), helper.number) != asked.end()) continue;
-            asked[count++] = helper.number;
-            ++self.counts.indirect_probes;
-            self.send(helper, carry_message{m.run, m.known.address, self.sealed(m, kind::ping)});
-        }
+        // A single helper is a random one every second time.
+        if (most > m.tries % 2) ask_helper(m.helper != nobody ? m.helper : last_helper_);
+        for (std::size_t tries = 3 * most; tries > 0 && count < most; --tries)
+            ask_helper(live[self.chance.below(live.size())]);
     }
     void fail(this_member& self, member& m, unsigned helpers) {
         ++self.counts.probes_failed;
@@ -288,6 +300,7 @@ private:
     time_point next_probe_{};
     unsigned health_ = 0; ///< 0 well, 8 hardly heard
     unsigned late_row_ = 0;
+    member_id last_helper_ = nobody; ///< that has reached any member
 };
 
 } // namespace joinery::gossip::detail

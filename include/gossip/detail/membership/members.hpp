@@ -112,6 +112,7 @@ public:
         member& m = *came.from;
         m.known.last_heard = self.clock.told();
         m.heard = now();
+        if (helper_ != nobody) detector.note_helper(m, helper_);
         into.message = came.message;
         if (is_membership(came.what)) {
             if (!handle(m, came.what, came.message, into)) return status::malformed;
