@@ -25,19 +25,27 @@ struct blob_exchange {
     static void handle(peer_table& peers, const member& from, const want_message& message) {
         const bytes_view whole = peers.blobs.find(message.digest);
         const std::size_t most = peers.room(from) - piece_message::overhead;
+        const std::size_t max_pieces =
+            dissemination::max_replies * (peers.room() / peers.room(from));
         std::size_t sent = 0;
         for (const byte_range& each : message.ranges) {
             if (each.offset >= whole.size() || each.length == 0) continue;
-            if (sent++ == dissemination::max_replies) return;
-            const std::uint64_t mark = sent_marks::of(from.number, message.digest.lo, each.offset);
-            if (peers.payload.marks.waits(mark)) continue;
-            const auto length =
-                std::min<std::uint64_t>({each.length, most, whole.size() - each.offset});
-            ++peers.stats.blob_pieces_sent;
-            peers.send(
-                from,
-                piece_message{message.digest, each.offset, whole.subspan(each.offset, length)},
-                traffic_class::bulk, {&mark, 1});
+            const std::uint64_t end =
+                each.offset + std::min<std::uint64_t>(each.length, whole.size() - each.offset);
+            // The path back may be narrower than the member knows.
+            for (std::uint64_t offset = each.offset; offset < end; offset += most) {
+                if (sent++ == max_pieces) return;
+                const std::uint64_t mark = sent_marks::of(from.number, message.digest.lo, offset);
+                if (peers.payload.marks.waits(mark)) continue;
+                const bytes_view piece =
+                    whole.subspan(offset, std::min<std::uint64_t>(most, end - offset));
+                if (piece_message::overhead + piece.size() > peers.members.self.sure_room() &&
+                    peers.payload.marks.has_left(mark))
+                    peers.search_path(from);
+                ++peers.stats.blob_pieces_sent;
+                peers.send(from, piece_message{message.digest, offset, piece}, traffic_class::bulk,
+                           {&mark, 1});
+            }
         }
     }
     /// The message that the piece completes; no bytes if there is none.

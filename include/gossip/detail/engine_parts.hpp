@@ -269,7 +269,7 @@ private:
         message.stand = stand(state);
         message.stand.flags |= flags;
         const std::size_t most =
-            (peers.room() - digest_message::fixed_bytes) / item_range::max_bytes;
+            (peers.room(to) - digest_message::fixed_bytes) / item_range::max_bytes;
         message.adverts = dissemination.adverts_for(to, most, its.differs);
         const bool bare = message.adverts.empty();
         peers.send(to, message, bare ? traffic_class::urgent : traffic_class::bulk);

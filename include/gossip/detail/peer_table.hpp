@@ -212,8 +212,8 @@ public:
         const auto shorter = may_shrink ? compressed_for(to, message) : std::nullopt;
         if (shorter) message = *shorter;
         std::vector<std::byte> offer;
+        if (room(to) < room() && 2 * message.size() > room(to)) search_path(to); // it may be wider
         if (message.size() > room(to)) {
-            if (message.size() <= room()) search_path(to);
             if (!blobs.acceptable(message.size())) {
                 record_of(to).lacks_oversized = true;
                 return too_large(message.size());

@@ -345,8 +345,6 @@ TEST_CASE("many strangers are asked for, each once") {
 
 TEST_CASE("the largest datagram that reaches a member is searched for, and told of") {
     using sizes = std::vector<std::size_t>;
-    const sizes all{1400, 1400, 1400, 1200, 1200, 1200, 1000, 1000, 1000, 500, 500, 500};
-    const auto first = [&](long count) { return sizes(all.begin(), all.begin() + count); };
     const auto search = [](std::size_t path, bool answers = true) {
         company_of<open_member> at(1);
         detail::members& its = at.it.parts;
@@ -364,13 +362,20 @@ TEST_CASE("the largest datagram that reaches a member is searched for, and told 
         CHECK(its.paths.empty());
         return std::tuple(at.sizes, other.limit, count_of(told, event_kind::path_limit));
     };
-    CHECK(search(1400) == std::tuple(first(1), 1400U, 0U));
-    CHECK(search(1399) == std::tuple(first(4), 1200U, 1U));
-    CHECK(search(1100) == std::tuple(first(7), 1000U, 1U));
-    CHECK(search(999) == std::tuple(first(10), 500U, 1U));
-    CHECK(search(400) == std::tuple(all, 500U, 0U));
-    // Once it answers nothing at all, that says nothing of the path.
-    CHECK(std::get<1>(search(1400, false)) >= 1000U);
+    // The second round tries every size, and four more try those that got no answer.
+    const auto rounds = [](const sizes& unanswered) {
+        sizes all{1400, 1400, 1200, 1000, 500};
+        for (int round = 0; round < 4; ++round)
+            all.insert(all.end(), unanswered.begin(), unanswered.end());
+        return all;
+    };
+    CHECK(search(1400) == std::tuple(sizes{1400}, 1400U, 0U));
+    CHECK(search(1399) == std::tuple(rounds({1400}), 1200U, 1U));
+    CHECK(search(1100) == std::tuple(rounds({1400, 1200}), 1000U, 1U));
+    CHECK(search(999) == std::tuple(rounds({1400, 1200, 1000}), 500U, 1U));
+    CHECK(search(400) == std::tuple(rounds({1400, 1200, 1000, 500}), 500U, 0U));
+    // If it answers nothing at all, that says nothing of the path.
+    CHECK(std::get<1>(search(1400, false)) == 1400U);
 }
 
 TEST_CASE("strangers wait for the application, and come in when it says so") {

@@ -67,10 +67,9 @@ TEST_CASE("a mark waits until its datagram is polled, and is known as sent later
     REQUIRE(at.poll());
     CHECK(!at.queue.marks.waits(7));
     CHECK(at.queue.marks.waits(9));
-    CHECK(!at.queue.marks.was_sent(7)); // it may still be on its way
     at.pass(3);
-    CHECK(at.queue.marks.was_sent(7));
-    CHECK(!at.queue.marks.was_sent(9));
+    CHECK(at.queue.marks.has_left(7));
+    CHECK(!at.queue.marks.has_left(9));
     CHECK(at.stats.deferred_bulk == 0); // it has waited only for a poll
 }
 

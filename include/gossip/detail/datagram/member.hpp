@@ -67,9 +67,8 @@ struct member {
 
     // The largest datagram that reaches it
     std::size_t limit = ~std::size_t{0};
-    std::size_t sought = 0; ///< the size that is being tried; 0: none
     std::size_t limit_told = 0;
-    time_point next_search;
+    time_point next_search; ///< never, while one runs
 
     static constexpr std::size_t none = ~std::size_t{0};
     std::size_t place = none; ///< among the live

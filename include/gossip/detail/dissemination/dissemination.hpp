@@ -106,7 +106,7 @@ public:
     }
     static state_port::sizes item_sizes(const peer_table& peers) {
         constexpr std::size_t overhead =
-            (std::max)(item_sender::message_overhead + item::overhead, spanning_tree::overhead);
+            (std::max)(item_sender::message_overhead + item::overhead, tree_edge::overhead);
         const std::size_t blob = peers.settings.max_blob;
         return {(std::min)(peers.room() - overhead, blob), blob};
     }
@@ -221,7 +221,7 @@ public:
     // Items
     void handle(peer_table& peers, member& from, const pull_message& message) {
         const bool again = send_items(peers, from, message.ranges, peers.stats.items_relayed);
-        if (again) peers.search_path(from);
+        if (again && message.tries != 0) peers.search_path(from);
         holdings.note(from.number, message.ranges);
         item_sender::send_gone(peers, relay, from, message.ranges);
     }
@@ -369,7 +369,7 @@ private:
     }
     void advertise(peer_table& peers, const member& to, const std::vector<item_range>& ranges) {
         holdings.lacking(to.number, ranges, lacking_);
-        const std::size_t fit = (peers.room() - advert_message::overhead) / item_range::max_bytes;
+        const std::size_t fit = (peers.room(to) - advert_message::overhead) / item_range::max_bytes;
         for (std::size_t from = 0; from < lacking_.size(); from += fit) {
             const auto first = lacking_.begin() + static_cast<std::ptrdiff_t>(from);
             const std::size_t count = (std::min)(fit, lacking_.size() - from);

@@ -22,7 +22,7 @@ public:
     /// No message names more items than it is answered with datagrams.
     void send_pulls(peer_table& peers, const member& to, const std::vector<item_range>& ranges,
                     std::uint8_t tries = 0) {
-        const std::size_t fit = (peers.room() - message_overhead - 1) / item_range::max_bytes;
+        const std::size_t fit = (peers.room(to) - message_overhead - 1) / item_range::max_bytes;
         pull_.tries = tries;
         pull_.ranges.clear();
         std::uint64_t named = 0;
@@ -46,7 +46,7 @@ public:
         flush();
     }
     /// Sends the items of the ranges, several to a datagram, but those that wait to be sent
-    /// already, and if `once` those that were sent. True if some of them had been sent before.
+    /// already, and if `once` those that were sent. True if a large datagram was repeated.
     bool send_items(peer_table& peers, const relay& held, const member& to,
                     const std::vector<item_range>& ranges, std::uint64_t& counter, bool once) {
         const sent_marks& queue = peers.payload.marks;
@@ -72,10 +72,13 @@ public:
                     sent_marks::of(to.number, each.key.origin.value, each.key.sequence);
                 if (queue.waits(mark) || (once && queue.has_left(mark))) return true;
                 const std::size_t bytes = item::overhead + each.bytes.size();
-                if (message_overhead + used + bytes > peers.room()) flush();
+                if (message_overhead + used + bytes > peers.room(to)) flush();
                 if (datagrams >= max_replies) return false;
                 // What is larger than a datagram is fetched in pieces, which takes its time.
-                again = again || (message_overhead + bytes <= peers.room() && queue.was_sent(mark));
+                const bool is_large =
+                    message_overhead + used + bytes > peers.members.self.sure_room() &&
+                    message_overhead + bytes <= peers.room(to);
+                again = again || (is_large && queue.has_left(mark));
                 marks_.push_back(mark);
                 message.items.push_back(each);
                 used += bytes;
@@ -89,7 +92,8 @@ public:
     static void send_gone(peer_table& peers, const relay& held, const member& to,
                           const std::vector<item_range>& ranges) {
         items_message message;
-        std::size_t left = (std::min)((peers.room() - message_overhead) / item::overhead, max_gone);
+        std::size_t left =
+            (std::min)((peers.room(to) - message_overhead) / item::overhead, max_gone);
         std::size_t looked = 0;
         for (const item_range& range : ranges) {
             if (left == 0 || looked > max_looked) break;

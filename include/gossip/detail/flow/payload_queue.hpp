@@ -121,7 +121,6 @@ public:
     }
     void begin_interval(statistics& stats) {
         ++intervals_;
-        marks.begin_interval();
         spent_ -= (std::min)(spent_, cap_);
         // Repair would use up a cap at once, and leave the interval's news waiting.
         const std::uint64_t reserved = std::exchange(news_spent_, 0) / 4 * 5;

@@ -76,13 +76,14 @@ public:
         if (self.leaving) return;
         self.links.questions.expire(now() - self.settings.retry_interval);
         detector.tick(self);
+        paths.tick(self, detector);
         if (now() >= next_gossip_) gossip();
         if (now() >= search_.deadline()) seek();
     }
     time_point deadline() const {
         if (self.leaving) return (time_point::max)();
-        const bool gossips = is_telling_ || !detector.hints.empty() || !paths.empty();
-        return (std::min)({search_.deadline(), detector.deadline(self),
+        const bool gossips = is_telling_ || !detector.hints.empty();
+        return (std::min)({search_.deadline(), detector.deadline(self), paths.deadline(),
                            gossips ? next_gossip_ : (time_point::max)()});
     }
 
@@ -261,9 +262,12 @@ private:
             ++self.counts.refutations;
             detector.degrade(1);
         }
-        if ((message.flags & probe_message::filled) != 0) paths.begin(self, from);
+        const bool tries_size = (message.flags & probe_message::filled) != 0;
+        if (tries_size) paths.begin(self, from);
         if (message.words) hear(from, *message.words);
-        if (what == kind::ping)
+        if (what == kind::ping && tries_size)
+            self.confirm_size(from, message.nonce);
+        else if (what == kind::ping)
             answer(from, message.nonce);
         else if (message.nonce != 0 && !take_answer(from, message.nonce))
             return;
@@ -287,10 +291,12 @@ private:
             ++self.counts.replays;
             return false;
         }
-        if (asked->size != 0) path_search::reached(self, from, asked->size);
+        const std::size_t size = asked->size;
         const duration trip = (std::max)(now() - asked->sent, duration(1));
         self.links.questions.close(nonce);
-        answered(from, trip);
+        if (size != 0) paths.reached(self, from, size);
+        // A search asks often, and counts no losses, so its answers would skew the estimates.
+        if (size == 0 || from.known.status != member_status::alive) answered(from, trip);
         return true;
     }
     void welcomed(member& found, duration trip) {
@@ -400,7 +406,6 @@ private:
         next_gossip_ = now() + self.settings.gossip_interval;
         greeted_.clear();
         if (is_telling_) tell_words();
-        paths.tick(self, detector);
         hint_queue& hints = detector.hints;
         if (hints.empty() || !self.settings.hints) return;
         const auto& live = self.links.roster.live();

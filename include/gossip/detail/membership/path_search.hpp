@@ -6,72 +6,118 @@
 #include "this_member.hpp"
 
 #include <algorithm>
+#include <chrono>
 #include <cstddef>
-#include <iterator>
 #include <utility>
 
 namespace joinery::gossip::detail {
 
 /// Finds the largest datagram that reaches a member, once large ones seem to get lost.
 ///
+/// Each round sends a ping of full size, and then a bare one as a control. A round fails if only
+/// the control is answered, and the next one then tries the smaller sizes too. Data uses the
+/// largest answered size at once, but it is reported only after several failed rounds.
+///
 /// State      the members whose paths are being tried.
-/// Invariant  what was found is doubted again: losses can look like a narrow path, and paths
-///            change.
-/// Cost       a ping as long as a datagram for each try; nothing while all arrives.
+/// Invariant  silence says nothing of the path, so an outage lowers no limit. What was found is
+///            doubted again: losses can look like a narrow path, and paths change.
+/// Cost       a ping of each size in a round; nothing while all arrives.
+/// Source     packetization layer path MTU discovery, RFC 8899.
 class path_search {
 public:
     bool empty() const { return all_.empty(); }
+    time_point deadline() const {
+        time_point next = never;
+        for (const search& each : all_) next = (std::min)(next, each.next_round);
+        return next;
+    }
     /// To be called when answers of the member are missing, or it could be sent more at a time. It
     /// then tries the way back.
     void begin(const this_member& self, member& to) {
-        if (to.sought != 0 || self.now() < to.next_search) return;
-        to.next_search = self.now() + pause * self.settings.probe_interval;
-        to.sought = self.settings.max_datagram;
-        all_.push_back({to.number, self.now(), 0});
+        if (self.now() < to.next_search) return;
+        all_.push_back({.whom = to.number, .next_round = self.now() + first_delay});
+        to.next_search = never;
     }
     /// A ping of so many bytes was answered.
-    static void reached(this_member& self, member& m, std::size_t size) {
-        if (m.sought == 0) return;
-        m.sought = 0;
-        m.limit = size;
-        if (std::exchange(m.limit_told, size) != size && size < self.settings.max_datagram)
-            self.tell(event_kind::path_limit, m, size);
+    void reached(this_member& self, member& to, std::size_t size) {
+        search* found = std::find_if(all_.begin(), all_.end(),
+                                     [&](const search& each) { return each.whom == to.number; });
+        if (found == all_.end()) return;
+        if (size == control) return note_failure(self, to, *found);
+        to.limit = found->largest = (std::max)(found->largest, size);
+        if (size < self.settings.max_datagram) return;
+        conclude(self, to, size);
+        all_.erase(found);
     }
     void tick(this_member& self, const failure_detector& detector) {
         all_.erase_if([&](search& each) {
-            member* m = self.find(each.whom);
-            if (m != nullptr && !m->live()) m->sought = 0;
-            if (m == nullptr || m->sought == 0) return true;
-            if (self.now() < each.next) return false;
-            // What it does not answer at all says nothing of the path.
-            const bool answers = m->heard + 4 * self.settings.probe_interval > self.now();
-            if (each.tries >= (std::max)(least_tries, detector.loss.by_chance()) && answers) {
-                const auto smaller = std::find_if(std::begin(sizes), std::end(sizes),
-                                                  [&](std::size_t s) { return s < m->sought; });
-                if (smaller == std::end(sizes)) {
-                    m->sought = 0;
-                    return true;
-                }
-                m->sought = *smaller;
-                m->limit = (std::min)(m->limit, m->sought);
-                each.tries = 0;
+            if (self.now() < each.next_round) return false;
+            member* to = self.find(each.whom);
+            if (to == nullptr) return true;
+            if (!to->live() || each.silent_rounds == max_silent_rounds) {
+                to->next_search = self.now();
+                return true;
             }
-            ++each.tries;
-            each.next = self.now() + 2 * detector.patience_for(self, *m);
-            self.try_size(*m, m->sought);
+            if (is_certain(each, *to, detector)) {
+                conclude(self, *to, each.largest);
+                return true;
+            }
+            each.next_round = self.now() + 2 * detector.patience_for(self, *to);
+            send_round(self, *to, each);
             return false;
         });
     }
 
 private:
+    static constexpr time_point never = (time_point::max)();
+    /// A tick that begins a search must not leave a deadline that has come already.
+    static constexpr duration first_delay = std::chrono::milliseconds(1);
     static constexpr std::size_t sizes[] = {1200, 1000, this_member::any_path};
-    static constexpr unsigned least_tries = 3;
-    static constexpr int pause = 30; ///< periods between two searches
+    static constexpr std::size_t control = 1; ///< the size that names a ping without padding
+    static constexpr unsigned least_failures = 6, max_silent_rounds = 8;
+    static constexpr int pause_if_wide = 5, pause_if_narrow = 30; ///< periods until the next search
+
     struct search {
-        member_id whom;
-        time_point next;
-        unsigned tries;
+        member_id whom = nobody;
+        time_point next_round;
+        std::size_t largest = 0; ///< size that was answered
+        unsigned failures = 0;
+        unsigned silent_rounds = 0; ///< since a control was answered
     };
+
+    static void send_round(this_member& self, member& to, search& state) {
+        const std::size_t full = self.settings.max_datagram;
+        const bool has_just_failed = state.failures != 0 && state.silent_rounds == 0;
+        ++state.silent_rounds;
+        self.try_size(to, full);
+        for (const std::size_t size : sizes)
+            if (has_just_failed && state.largest < size && size < full) self.try_size(to, size);
+        self.try_size(to, control);
+    }
+    /// The rounds slow down, so that one full queue cannot fail them all.
+    static void note_failure(const this_member& self, const member& to, search& state) {
+        if (std::exchange(state.silent_rounds, 0) == 0) return;
+        const duration gap =
+            self.settings.probe_timeout / 16 * (1 << (std::min)(state.failures, 5U));
+        state.next_round = self.now() + (std::max)(gap, to.known.round_trip / 4);
+        ++state.failures;
+    }
+    static bool is_certain(const search& state, const member& to,
+                           const failure_detector& detector) {
+        if (state.largest != 0 && state.largest == to.limit_told) return true;
+        return state.failures >= (std::max)(least_failures, detector.loss.by_chance());
+    }
+    /// `size` is 0 if only controls were answered.
+    static void conclude(this_member& self, member& to, std::size_t size) {
+        const bool is_narrow = size < self.settings.max_datagram;
+        const int pause = is_narrow ? pause_if_narrow : pause_if_wide;
+        to.next_search = self.now() + pause * self.settings.probe_interval;
+        if (size == 0)
+            to.limit = (std::min)(to.limit, this_member::any_path);
+        else if (std::exchange(to.limit_told, size) != size && is_narrow)
+            self.tell(event_kind::path_limit, to, size);
+    }
+
     containers::column<search> all_;
 };
 

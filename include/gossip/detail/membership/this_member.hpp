@@ -134,6 +134,10 @@ public:
             while (w.size() + link::overhead < size) w.u8(0);
         });
     }
+    /// Its answer, to which nothing is added: a search must not set off comparisons of states.
+    void confirm_size(member& to, std::uint32_t nonce) {
+        post(to, false, [&](wire::writer& w) { write(w, to, kind::ack, nonce); });
+    }
     template <class Message>
     void send(member& to, const Message& message) {
         post(to, false, [&](wire::writer& w) { write_message(w, message); });

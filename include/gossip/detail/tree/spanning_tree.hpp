@@ -30,9 +30,6 @@ namespace joinery::gossip::detail {
 /// Cost       O(edges) an item; O(members log members) an interval while it is in use.
 class spanning_tree {
 public:
-    /// The bytes of a bundle beside its one item.
-    static constexpr std::size_t overhead = bundle_header::max_bytes + bundled_item::overhead;
-
     time_point next_deadline() const { return (std::min)(up_.due, down_.due); }
     /// Whether it has carried items that adverts would only make others pull too early.
     bool is_active() const { return last_carried_ > summarized_from_[0]; }
@@ -205,7 +202,7 @@ private:
     };
 
     static bool fits(const peer_table& peers, const item& one) {
-        return one.bytes.size() + overhead <= peers.room();
+        return one.bytes.size() + tree_edge::overhead <= peers.room();
     }
     bool takes_joins() const { return view_.is_extended && policy_.has_room_for_joins(); }
     /// Whether it leaves the subtree of this member.
@@ -278,6 +275,8 @@ private:
         if (view_.parent == nobody || !view_.children.empty())
             policy_.on_bundles(found.in_time, found.late);
         if (edge.to == view_.parent) heard_parent_ = peers.now();
+        if (const member* other = peers.find(edge.to); other != nullptr && found.may_be_narrow)
+            peers.search_path(*other);
         if (found.is_urgent) policy_.on_loss();
         if (found.is_urgent) return edge.send(peers, held, view_, scratch_);
         if (bundled_.items.empty()) return;

@@ -24,10 +24,14 @@ namespace joinery::gossip::detail {
 ///            acknowledgement declares a bundle late, so silence does not.
 class tree_edge {
 public:
+    /// The bytes of a bundle beside its one item.
+    static constexpr std::size_t overhead = bundle_header::max_bytes + bundled_item::overhead;
+
     /// What the header of a received bundle has shown.
     struct feedback {
         unsigned in_time = 0, late = 0; ///< own bundles
         bool is_urgent = false;         ///< one of either end has to be sent again
+        bool may_be_narrow = false;     ///< large bundles keep getting lost
     };
 
     tree_edge() = default;
@@ -73,11 +77,15 @@ public:
             if (oldest.sent <= acked_at_ && acknowledges(header, oldest.serial)) {
                 ++found.in_time;
                 late_in_a_row_ = 0;
+                if (oldest.bytes >= lost_bytes_) lost_bytes_ = 0;
                 continue;
             }
             if (peers.now() < oldest.sent + patience(peers)) break;
             ++found.late;
             ++late_in_a_row_;
+            if (oldest.bytes > peers.members.self.sure_room() &&
+                std::exchange(lost_bytes_, oldest.bytes) != 0)
+                found.may_be_narrow = true;
             for (const entry& each : oldest.items) {
                 if (each.tries == max_tries) continue;
                 waiting_.push_back(each);
@@ -90,6 +98,7 @@ public:
     /// Sends what waits, or a bundle without items. `scratch` lends its memory.
     void send(peer_table& peers, const relay& held, const tree_view& view,
               std::vector<std::byte>& scratch) {
+        advertise_oversized(peers, held);
         std::size_t next = 0;
         for (const member* other = peers.find(to); other != nullptr;) {
             least_trip_ = (std::min)(least_trip_, other->known.round_trip);
@@ -102,6 +111,7 @@ public:
                 putter{w}.part(bundle_header{serial_, received_.latest, received_.missing});
                 next = fill(w, peers.room(*other), held, view, next, record);
             });
+            record.bytes = scratch.size();
             peers.send_bytes(*other, scratch, traffic_class::bulk);
             peers.stats.pushes += record.items.size();
             if (!record.items.empty()) unacked_.push();
@@ -125,6 +135,7 @@ private:
     struct sent_bundle {
         std::uint8_t serial = 0;
         time_point sent;
+        std::size_t bytes = 0;
         containers::column<entry> items;
     };
 
@@ -145,6 +156,19 @@ private:
         const std::uint64_t earlier = received_.missing << (skipped + 1);
         received_.missing = (earlier | ((std::uint64_t{1} << skipped) - 1)) & all;
     }
+    /// An item that no bundle on this path has room for is pulled as a blob.
+    void advertise_oversized(peer_table& peers, const relay& held) {
+        const member* other = peers.find(to);
+        if (other == nullptr || peers.room(*other) == peers.room()) return;
+        advert_message oversized;
+        waiting_.erase_if([&](const entry& each) {
+            const std::vector<std::byte>* delta = held.find(each.key);
+            if (delta == nullptr || delta->size() + overhead <= peers.room(*other)) return false;
+            add_to(oversized.adverts, each.key);
+            return true;
+        });
+        if (!oversized.adverts.empty()) peers.send(*other, oversized, traffic_class::bulk);
+    }
     /// Writes waiting items from `next` on, and returns the first for which there is no room.
     std::size_t fill(wire::writer& w, std::size_t room, const relay& held, const tree_view& view,
                      std::size_t next, sent_bundle& record) const {
@@ -152,10 +176,8 @@ private:
             const entry& each = waiting_[next];
             const std::vector<std::byte>* delta = held.find(each.key);
             if (delta == nullptr) continue;
-            if (w.size() + bundled_item::overhead + delta->size() > room) {
-                if (record.items.empty()) continue; // too large for this path: it is pulled
+            if (w.size() + bundled_item::overhead + delta->size() > room && !record.items.empty())
                 break;
-            }
             bundled_item::write(w, view, {each.key, *delta});
             record.items.push_back({each.key, each.tries + 1});
         }
@@ -169,6 +191,7 @@ private:
     std::uint8_t acked_ = 0;
     time_point acked_at_ = (time_point::min)();
     std::uint64_t late_in_a_row_ = 0;
+    std::size_t lost_bytes_ = 0; ///< of the last large bundle that was late, until one such arrives
     bundle_header received_;
     duration least_trip_ = (duration::max)();
 };
