@@ -101,6 +101,20 @@ TEST_CASE("in a small zone, no member depends on one other") {
         }
 }
 
+TEST_CASE("no single member cuts off a zone, however small") {
+    for (std::size_t nodes = 3; nodes <= 20; ++nodes)
+        for (std::size_t zones = 2; zones <= nodes; ++zones)
+            for (std::size_t stalled = 0; stalled < nodes; ++stalled) {
+                INFO("nodes " << nodes << ", zones " << zones << ", stalled " << stalled);
+                auto next = circles(nodes, 3, zones);
+                next[stalled].clear();
+                std::size_t least = nodes;
+                for (std::size_t writer = 0; writer < nodes; ++writer)
+                    if (writer != stalled) least = std::min(least, reached_from(next, writer));
+                CHECK(least == nodes);
+            }
+}
+
 TEST_CASE("with zones one circle alone crosses them") {
     const auto next = circles(60, 3, 3);
     std::size_t across = 0;

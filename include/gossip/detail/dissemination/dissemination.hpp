@@ -145,13 +145,12 @@ public:
             send_items(peers, *peers.find(each), lacking_, peers.stats.pushes);
         }
     }
-    /// The neighbours may be leaving too, so the latest own items go to more members.
+    /// The whole zone may be leaving, so the latest own items go to more members.
     void hand_over_widely(peer_table& peers) {
         if (recent_from_[0] >= next_sequence) return;
         const std::uint64_t count = (std::min)(next_sequence - recent_from_[0], max_farewell);
         ranges_.assign(1, {peers.self, next_sequence - count, next_sequence - 1});
-        for (const member_id each :
-             is_small_cluster(peers) ? peers.roster().live() : random_members(peers, max_direct))
+        for (const member_id each : members_across_zones(peers, max_direct))
             push_to(peers, *peers.find(each), ranges_);
     }
     /// How many of the latest own items no member is known to have.
@@ -306,7 +305,7 @@ private:
     static bool is_small_cluster(const peer_table& peers) {
         return peers.members.live_count() <= max_direct;
     }
-    /// Whether small items go straight to every member of the zone.
+    /// Whether small items go straight to every member.
     bool pushes_to_all(const peer_table& peers) const {
         if (!peers.settings.membership || !is_small_cluster(peers)) return false;
         return !tree.is_crowded() || peers.members.live_count() + 1 < tree_view::least_members;
@@ -338,10 +337,8 @@ private:
              settings.membership ? neighbours(peers) : random_members(peers, settings.fanout))
             push_to(peers, *peers.find(each), pushes_);
         if (pushes_to_all(peers))
-            for (const member_id each : peers.roster().live()) {
-                const member& other = *peers.find(each);
-                if (other.known.zone == settings.zone) push_to(peers, other, pushes_);
-            }
+            for (const member_id each : peers.roster().live())
+                push_to(peers, *peers.find(each), pushes_);
         pushes_.clear();
     }
     /// An item is pushed to a member only once.

@@ -3,6 +3,7 @@
 
 #include "../../../containers/column.hpp"
 #include "../../../containers/ring.hpp"
+#include "../../../containers/search_tree.hpp"
 #include "../dissemination/relay.hpp"
 #include "../peer_table.hpp"
 #include "bundle.hpp"
@@ -51,6 +52,7 @@ public:
     void begin_interval(peer_table& peers, const relay& held) {
         if (policy_.begin_interval(is_route_poor(peers))) ++peers.stats.tree_overloads;
         announce_part(peers);
+        count_zones(peers);
         view_age_ = (std::min)(view_age_ + 1, 2U);
         if (is_active() && summaries_.size() < max_summaries)
             summaries_.push({peers.now() + crossing_time(peers), held.since(summarized_from_[0])});
@@ -62,21 +64,24 @@ public:
     // Items
     /// Each new item counts toward the load.
     void note(const peer_table& peers, const item& one) {
-        if (fits(peers, one)) policy_.on_item(one.bytes.size(), peers.members.live_count());
+        if (fits(peers, one))
+            policy_.on_item(one.bytes.size(), peers.members.live_count(), zones_ > 1);
     }
     void note_stream() { policy_.on_stream(); }
     void note_overtaken() { policy_.on_overtaken(); }
     bool is_crowded() const { return policy_.is_crowded(); }
-    /// Whether an own item should take the tree. A stream's join of updates need not be small.
+    /// Whether an own item should take the tree. It need not be small if it is a stream's join of
+    /// updates, or if pulls would take it across zones many times.
     bool accepts(const peer_table& peers, const item& own, bool is_join) {
         if (!policy_.pays()) return false;
         refresh(peers);
-        return is_agreed(peers) &&
-               (own.bytes.size() <= tree_policy::max_small || (is_join && takes_joins()));
+        if (!is_agreed(peers)) return false;
+        return own.bytes.size() <= tree_policy::max_small ||
+               ((is_join || view_.has_zones) && takes_large());
     }
     /// Until when own updates can wait to be joined.
     time_point next_departure(const peer_table& peers) const {
-        if (!takes_joins()) return peers.now();
+        if (!takes_large()) return peers.now();
         return view_.parent == nobody ? (std::min)(down_.due, down_time(peers))
                                       : (std::min)(up_.due, up_time(peers));
     }
@@ -204,7 +209,7 @@ private:
     static bool fits(const peer_table& peers, const item& one) {
         return one.bytes.size() + tree_edge::overhead <= peers.room();
     }
-    bool takes_joins() const { return view_.is_extended && policy_.has_room_for_joins(); }
+    bool takes_large() const { return view_.is_extended && policy_.has_room_for_large(); }
     /// Whether it leaves the subtree of this member.
     bool leads_out(const tree_edge& edge) const {
         return edge.to == view_.parent || view_.is_other_root(edge.to);
@@ -216,6 +221,21 @@ private:
         if (((capabilities & capability::spanning_tree) == 0) == policy_.is_suspended()) return;
         capabilities ^= capability::spanning_tree;
         peers.members.announce();
+    }
+    /// Too many are reported only once the tree would pay.
+    void count_zones(peer_table& peers) {
+        const roster& all = peers.roster();
+        if (std::exchange(zones_of_, all.changes()) != all.changes()) {
+            containers::tree_set<std::string> names;
+            names.insert(peers.settings.zone);
+            for (const member_id each : all.live()) names.insert(all.find(each)->known.zone);
+            zones_ = names.size();
+        }
+        if (zones_ <= tree_view::max_zones)
+            has_reported_zones_ = false;
+        else if (policy_.pays() && peer_table::uses_tree(peers.settings) &&
+                 !std::exchange(has_reported_zones_, true))
+            peers.tell(event_kind::too_many_zones, zones_);
     }
     /// The parent or another zone's root gets no bundles, or the parent is much further away than
     /// another member.
@@ -320,6 +340,10 @@ private:
     time_point heard_parent_ = (time_point::min)();
     time_point carried_at_ = (time_point::min)();
     time_point paused_until_ = (time_point::min)();
+
+    std::size_t zones_ = 1;
+    std::uint64_t zones_of_ = 0; ///< changes of the roster
+    bool has_reported_zones_ = false;
 
     // These count the relay's arrivals.
     std::uint64_t last_carried_ = 0;

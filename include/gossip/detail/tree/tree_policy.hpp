@@ -24,9 +24,10 @@ public:
     static constexpr std::size_t max_bytes = std::size_t{32} << 10U;
 
     /// An item that fits a bundle was made here, or has come for the first time.
-    void on_item(std::size_t bytes, std::size_t receivers) {
+    void on_item(std::size_t bytes, std::size_t receivers, bool has_zones) {
         ++arrivals_;
         all_bytes_.latest += bytes;
+        if (has_zones && arrivals_ >= least_items) busy_ = lasting;
         if (bytes > max_small) return;
         if (++items_.latest >= least_items) busy_ = lasting;
         if (items_.estimate() * receivers > max_pushes) crowded_ = lasting;
@@ -63,8 +64,8 @@ public:
     }
 
     bool pays() const { return busy_ != 0 && flooded_ == 0; }
-    /// Whether it can also carry a stream's joins that are not small.
-    bool has_room_for_joins() const { return all_bytes_.estimate() <= max_bytes; }
+    /// Whether it can also carry items that are not small.
+    bool has_room_for_large() const { return all_bytes_.estimate() <= max_bytes; }
     /// Whether a datagram for each item and member would cost too much.
     bool is_crowded() const { return crowded_ != 0; }
     bool has_losses() const { return lossy_ != 0; }
