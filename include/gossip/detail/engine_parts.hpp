@@ -110,7 +110,9 @@ public:
         next_interval_ = peers.now() + peers.settings.interval;
         batching_.begin_interval(peers.stats.updates);
         peers.payload.begin_interval(peers.stats);
-        dissemination.begin_interval(peers);
+        dissemination.begin_interval(peers, merger.is_quiet(peers, dissemination));
+        if (member* source = peers.find(dissemination.take_repair_source()))
+            send_digest(state, *source, 0);
         if (dissemination.bypass_tree(peers)) // the reply says what has not come through
             for (const member_id each : random_members(peers, 1))
                 send_digest(state, *peers.find(each), 0);

@@ -38,8 +38,11 @@ std::vector<result> play_sample(const std::string& scene, const std::string& mor
         runs.push_back(play_scene(scene, arguments));
         for (const std::string& each : violations)
             CHECK_MESSAGE(runs.back().totals.at(each) == 0, each);
-        REQUIRE(runs.back().latencies.at("delay").size() > 0);
-        delays += runs.back().latencies.at("delay").size();
+        const auto& latencies = runs.back().latencies;
+        const bool has_healthy = latencies.at("delay").size() != 0;
+        const std::size_t samples = latencies.at(has_healthy ? "delay" : "impaired").size();
+        REQUIRE(samples > 0);
+        delays += samples;
     }
     return runs;
 }
@@ -59,6 +62,11 @@ void check_rows(const std::vector<row>& rows) {
         for (std::size_t hub = 0; hub < each.hubs; ++hub)
             check_bounds(each, "hub=" + std::to_string(hub) + ' ');
     }
+}
+
+double count_events(const std::string& kind, const std::string& scene,
+                    const std::string& more = "") {
+    return play_scene(scene, more).statistics["event." + kind];
 }
 
 TEST_CASE("healthy members do not wait for one that is dead, cut off or slow") {
@@ -97,6 +105,68 @@ TEST_CASE("two zones go on when the third dies") {
 
 TEST_CASE("members that leave without a timeout, together or after a burst, lose no update") {
     check_rows({{"several-leave", {{"lost", 0}}, 5}, {"leave-after-burst", {{"lost", 0}}}});
+}
+
+TEST_CASE("the only update of a member arrives soon after an outage, while others keep writing") {
+    check_rows({{"quiet-writer", {{"delay_max", 2500}}},
+                {"quiet-writer-zones", {{"delay_max", 2500}}},
+                {"quiet-writer-killed", {{"unsent", 0}}},
+                {"quiet-writer-evicted", {{"delay_max", 5000}}},
+                {"quiet-writer-no-tree", {{"delay_max", 5000}}}});
+    for (const char* fanout : {"fanout=1 ", "fanout=2 ", "fanout=4 ", "fanout=5 "})
+        check_bounds({"quiet-writer-zones", {{"delay_max", 5000}}},
+                     fanout + std::string("seconds=10 "));
+}
+
+TEST_CASE("an evicted update is repaired once, however long its origin stays quiet") {
+    const auto sessions = [](const char* length) {
+        return play_scene("quiet-writer-evicted", length).statistics["repair_sessions"];
+    };
+    CHECK(sessions("seconds=45") <= sessions("seconds=25") + 5);
+}
+
+TEST_CASE("a whole zone that leaves without a timeout loses no update") {
+    check_rows({{"zone-leaves", {{"lost", 0}}}, {"large-zone-leaves", {{"lost", 0}}}});
+}
+
+TEST_CASE("members of small zones wait neither for a relay nor for a slow member") {
+    check_rows({{"pairs-healthy", {{"delay_p99", 5}}},
+                {"pairs-slow-disk", {{"delay_p99", 10}}, 2, 6},
+                {"pairs-slow-disk-json", {{"delay_max", 700}}, 2, 6},
+                {"lone-zone-slow-disk", {{"delay_max", 700}}, 2, 5}});
+}
+
+TEST_CASE("a path that drops full datagrams stalls updates only briefly") {
+    check_rows({{"stream-mtu1280", {{"impaired_max", 400}, {"bytes", 200}}},
+                {"stream-mtu1000", {{"impaired_max", 400}, {"impaired_p50", 100}}},
+                {"stream-mtu-drops", {{"impaired_max", 400}}},
+                {"tree-mtu1280", {{"impaired_max", 1000}, {"bytes", 250}}},
+                {"zones-mtu1000", {{"impaired_max", 1000}, {"impaired_p50", 150}}},
+                {"blobs-mtu1000", {{"impaired_max", 1000}}}});
+    CHECK(play_scene("tree-mtu1280").statistics["tree_overloads"] == 0);
+}
+
+TEST_CASE("a narrow path is reported, and an outage or a full link is not") {
+    CHECK(count_events("path_limit", "stream-mtu1280") >= 2);
+    for (const std::uint64_t seed : gossip_test::seeds(4)) {
+        INFO("seed=", seed);
+        for (const char* scene : {"tree-outage", "leaf-slow-link"})
+            CHECK(count_events("path_limit", scene, "seed=" + std::to_string(seed)) == 0);
+    }
+}
+
+TEST_CASE("any update that fits a datagram crosses to each zone about once") {
+    check_rows({{"zones3-n48-450", {{"cross_zone_bytes", 1500}, {"delay_p99", 200}}}});
+}
+
+TEST_CASE("each member of a busy cluster reports a 17th zone once") {
+    const auto reports = [](const std::string& more) {
+        return count_events("too_many_zones", "zones17-n51", "nodes=17 ramp=0 " + more);
+    };
+    CHECK(reports("") == 17);
+    CHECK(reports("zones=16") == 0);
+    CHECK(reports("rate=1") == 0);
+    CHECK(reports("spanning_tree=0") == 0);
 }
 
 } // namespace matrix_scenes_test

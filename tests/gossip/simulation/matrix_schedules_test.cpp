@@ -29,26 +29,41 @@ std::string draw_fault(const std::string& victim, random& chance) {
     return one_of({start + "kill:" + victim, start + "kill:" + victim + later + "restart:" + victim,
                    start + "leave:" + victim + ":1" + later + "replace:" + victim,
                    start + "pause:" + victim + ":1.5", start + "partition:" + victim,
-                   start + "uplink:" + victim + ":0.2", start + "loss:" + victim + ":0.3"},
+                   start + "uplink:" + victim + ":0.2", start + "loss:" + victim + ":0.3",
+                   start + "mtu:" + victim + ":1000"},
                   chance);
+}
+
+/// Its only write is in an outage of at most two seconds, in one direction or both. That mostly
+/// comes after the other faults, whose repairs would bring the write along.
+std::string draw_quiet_writer(const std::string& writer, random& chance) {
+    const int second = chance.chance(1, 4) ? 3 : 12;
+    const std::string start = ' ' + to_string(second) + '.' + to_string(chance.below(10)) + ':';
+    const std::string impair = start + "delay:" + writer + ":0";
+    std::string words = " -1:mute:" + writer;
+    words +=
+        one_of({start + "partition:" + writer, impair + start + "cut:" + writer + ":all"}, chance);
+    words += ' ' + to_string(second + 1) + ":burst:" + writer + ":1";
+    words += ' ' + to_string(second + 2) + ":heal";
+    return words + " seconds=" + to_string(second + 7);
 }
 
 /// Every third seed has zones.
 std::string draw_scene(std::uint64_t seed) {
     random chance(seed);
     const std::uint64_t nodes = 5 + chance.below(10);
-    std::string line = "warmup=4 ramp=1 seconds=7 5:heal seed=" + to_string(seed);
-    line += " nodes=" + to_string(nodes);
+    std::string line = "warmup=4 ramp=1 5:heal seed=" + to_string(seed);
+    line += " nodes=" + to_string(nodes + 1);
     if (seed % 3 == 0) line += " zones=" + to_string(2 + chance.below(3));
     line += one_of({" rate=40", " rate=100", " rate=200", " rate=400 writers=1"}, chance);
-    line += one_of({" size=16", " size=200"}, chance);
+    line += one_of({" size=16", " size=200", " size=600"}, chance);
     line += one_of({"", " causal=1 removes=0.1"}, chance);
     line += one_of({"", "", " replica=1"}, chance);
     line += one_of({"", "", " loss=0.05"}, chance);
     const std::uint64_t victim = chance.below(nodes - 1);
     line += ' ' + draw_fault(to_string(victim), chance);
     line += ' ' + draw_fault(to_string(victim + 1), chance);
-    return line;
+    return line + draw_quiet_writer(to_string(nodes), chance);
 }
 
 TEST_CASE("under steady writes, healthy members do not wait for others and all converge") {
@@ -58,6 +73,7 @@ TEST_CASE("under steady writes, healthy members do not wait for others and all c
         const gossip_matrix::result run = gossip_matrix::play_scene("n5-r30-all", line);
         for (const std::string& each : gossip_matrix::violations)
             CHECK_MESSAGE(run.totals.at(each) == 0, each);
+        CHECK(gossip_matrix::figure({run}, "quiet_max") <= 5000);
         // A replica's last writes may wait for its restart, and the only writer may be a victim.
         const bool has_restart = line.find("restart") != std::string::npos;
         if (!has_restart && run.latencies.at("delay").size() != 0)

@@ -4,12 +4,14 @@
 #include "../peer_table.hpp"
 #include "../state/state_port.hpp"
 #include "../tree/spanning_tree.hpp"
+#include "advert_list.hpp"
 #include "holdings.hpp"
 #include "item_sender.hpp"
 #include "overlay.hpp"
 #include "pulls.hpp"
 #include "random_members.hpp"
 #include "relay.hpp"
+#include "reminders.hpp"
 
 #include <algorithm>
 #include <array>
@@ -69,7 +71,8 @@ public:
         return peers.now() +
                std::clamp(patience, peers.settings.interval / 4, 8 * peers.settings.interval);
     }
-    void begin_interval(peer_table& peers) {
+    void begin_interval(peer_table& peers, bool is_at_rest) {
+        relay.begin_interval();
         if (++intervals_ % recent_intervals == 0) recent_from_ = {recent_from_[1], next_sequence};
         const statistics& so_far = peers.stats;
         if (peers.schedule.on_interval(so_far.items_made + so_far.items_received,
@@ -77,7 +80,11 @@ public:
             peers.report(incident::item_lost);
         tree.begin_interval(peers, relay);
         send_summary(peers, tree.take_due_summary(peers));
+        if (peers.settings.membership)
+            send_reminder(peers, reminders_.begin_interval(relay, is_at_rest));
     }
+    /// A member to compare with, because only its state still has an item that is missing here.
+    member_id take_repair_source() { return std::exchange(repair_source_, nobody); }
     /// Whatever blocks the tree may have hit the neighbours too, so random members get adverts.
     /// Returns whether it is blocked.
     bool bypass_tree(peer_table& peers) {
@@ -173,6 +180,10 @@ public:
     void tell_news(peer_table& peers) {
         next_news_ = (time_point::max)();
         untold_ = 0;
+        // Under loss a range also names the item before it, whose advert may not have arrived.
+        if (peers.by_chance() > 1)
+            for (item_range& each : news_)
+                if (each.lo > 1 && relay.find({each.origin, each.lo - 1}) != nullptr) --each.lo;
         const std::size_t fresh = news_.size();
         news_.insert(news_.end(), repeated_.begin(), repeated_.end());
         if (news_.empty()) return;
@@ -193,8 +204,8 @@ public:
     }
     void handle(peer_table& peers, member& from, advert_message& message) {
         peer_record& its = peers.record_of(from);
-        shorten(message.adverts);
-        add_adverts(its, message.adverts);
+        advert_list::shorten(message.adverts);
+        advert_list::add(its.adverts, message.adverts);
         holdings.note(from.number, message.adverts);
         pull_from(peers, from, its);
     }
@@ -211,7 +222,7 @@ public:
     }
     void take_adverts(peer_table& peers, member& from, std::vector<item_range> adverts) {
         peer_record& its = peers.record_of(from);
-        shorten(adverts);
+        advert_list::shorten(adverts);
         its.adverts = std::move(adverts);
         holdings.note(from.number, its.adverts);
         pull_from(peers, from, its);
@@ -232,10 +243,8 @@ public:
         peer_record& its = peers.record_of(from);
         for (const item& each : message.items) {
             if (each.bytes.empty()) { // what the sender has dropped, others or repair will bring
-                drop_adverts(its, each.key);
-                if (!pulls.gone(each.key, from.number)) continue;
-                ++peers.stats.pulls_given_up;
-                peers.report(incident::item_lost);
+                advert_list::drop_upto(its.adverts, each.key);
+                if (pulls.gone(each.key, from.number)) on_evicted(peers, from, each.key);
                 continue;
             }
             arrived(peers, from, each.key);
@@ -298,7 +307,6 @@ private:
     static constexpr int turns = 2;                    ///< of news an interval
     static constexpr unsigned lossy = 3;               ///< answers in a row missing by chance
     static constexpr std::size_t max_fresh = 32;       ///< ranges told on one difference
-    static constexpr std::size_t max_adverts = 256;
     static constexpr int awaited_intervals = 25;
     static constexpr unsigned recent_intervals = 2; ///< after them, an item has reached many
 
@@ -374,38 +382,6 @@ private:
             peers.send(to, told_, traffic_class::bulk);
         }
     }
-    /// Keeps max_adverts of them, since all are searched whenever the member advertises more.
-    static void shorten(std::vector<item_range>& adverts) {
-        if (adverts.size() <= max_adverts) return;
-        adverts.resize(max_adverts);
-        adverts.shrink_to_fit();
-    }
-    /// Notes what the member has, besides what it has told of lately.
-    static void add_adverts(peer_record& its, const std::vector<item_range>& ranges) {
-        for (const item_range& each : ranges) {
-            const auto touches = [&](const item_range& told) {
-                return told.origin == each.origin && told.lo <= each.hi + 1 &&
-                       each.lo <= told.hi + 1;
-            };
-            const auto known = std::find_if(its.adverts.begin(), its.adverts.end(), touches);
-            if (known == its.adverts.end()) {
-                its.adverts.push_back(each);
-                if (its.adverts.size() > max_adverts) its.adverts.erase(its.adverts.begin());
-                continue;
-            }
-            known->lo = (std::min)(known->lo, each.lo);
-            known->hi = (std::max)(known->hi, each.hi);
-        }
-    }
-    /// The member holds this item no more, and so none of its origin that are older.
-    static void drop_adverts(peer_record& its, const item_key& key) {
-        std::erase_if(its.adverts, [&](item_range& each) {
-            if (each.origin != key.origin || each.lo > key.sequence) return false;
-            if (each.hi <= key.sequence) return true;
-            each.lo = key.sequence + 1;
-            return false;
-        });
-    }
     /// Asks for what the member has advertised and never came.
     void pull_from(peer_table& peers, const member& source, peer_record& its) {
         for (const item_range& each : its.adverts) note_own(peers, each);
@@ -431,6 +407,25 @@ private:
         if (ranges.empty() || neighbours(peers).empty()) return;
         const member& to = *peers.find(neighbours_[++summaries_ % neighbours_.size()]);
         if (!tree.send_summary(peers, to, ranges)) advertise(peers, to, ranges);
+    }
+    /// The neighbours get one in turn, and then a random member, since they may be cut off.
+    void send_reminder(peer_table& peers, const std::vector<item_range>& ranges) {
+        if (ranges.empty() || neighbours(peers).empty()) return;
+        const std::size_t turn = reminders_sent_++ % (neighbours_.size() + 1);
+        const member& to = *peers.find(turn < neighbours_.size() ? neighbours_[turn]
+                                                                 : random_members(peers, 1)[0]);
+        if (!tree.is_stable(peers) || !tree.send_summary(peers, to, ranges))
+            advertise(peers, to, ranges);
+    }
+    /// Reminders keep naming an evicted item after its repair, so it counts as lost only once.
+    void on_evicted(peer_table& peers, const member& source, const item_key& key) {
+        repair_schedule::history& history = peers.record_of(source).history;
+        if (relay.note_lost(key)) {
+            ++peers.stats.pulls_given_up;
+            peers.report(incident::item_lost);
+            repair_schedule::on_doubt(history);
+        }
+        if (!history.compared) repair_source_ = source.number;
     }
     void arrived(peer_table& peers, const member& from, const item_key& key) {
         const auto took = pulls.done(key, from.number, peers.now());
@@ -471,6 +466,9 @@ private:
     bool self_ahead_told_ = false;
     time_point awaited_until_ = (time_point::min)();
     std::size_t summaries_ = 0;
+    reminders reminders_;
+    std::size_t reminders_sent_ = 0;
+    member_id repair_source_ = nobody;
     // What is being said: the next of its kind uses its memory again.
     std::vector<item_range> ranges_, lacking_;
     item_sender sender_;

@@ -164,6 +164,8 @@ public:
         at.held.insert(key.sequence);
         at.newest = ++arrivals_;
         at.told = 0;
+        at.last = (std::max)(at.last, key.sequence);
+        at.interval = intervals_;
         order_.push(key);
         bytes_ += bytes.size() + item_cost;
         std::size_t dropped = 0;
@@ -240,6 +242,25 @@ public:
         return all;
     }
 
+    void begin_interval() { ++intervals_; }
+    /// The latest ranges of the origins that have had no item for `least` to `most` intervals.
+    /// They include an origin's last item even if that was evicted.
+    std::vector<item_range> quiet_for(std::uint64_t least, std::uint64_t most) const {
+        std::vector<item_range> all;
+        for (const auto& [origin, each] : logs_) {
+            const std::uint64_t silence = intervals_ - each.interval;
+            if (each.last == 0 || silence < least || silence > most) continue;
+            if (!each.held.contains(each.last)) all.push_back({origin, each.last, each.last});
+            tell(origin, ~std::size_t{0}, all);
+        }
+        return all;
+    }
+    /// A member has evicted this missing item. False if it is the same as last time.
+    bool note_lost(const item_key& key) {
+        return !has_room_for(key.origin) ||
+               std::exchange(log_of(key.origin).lost, key.sequence) != key.sequence;
+    }
+
     /// At most `most` ranges of held items: half of them the latest, the others in turn.
     std::vector<item_range> adverts(std::size_t most) {
         const auto active = latest_first(max_told + 1);
@@ -276,6 +297,9 @@ private:
         containers::intervals held;
         containers::tree_map<std::uint64_t, std::vector<std::byte>, 16> items;
         std::uint64_t newest = 0;
+        std::uint64_t interval = 0;     ///< in which the newest came
+        std::uint64_t last = 0;         ///< the greatest sequence that was ever held
+        std::uint64_t lost = 0;         ///< see note_lost
         unsigned told = 0;              ///< since the newest came
         std::uint64_t partial_upto = 0; ///< later ones that count as received were taken whole
         std::uint64_t awaited_from = 1; ///< see follows_gap
@@ -379,6 +403,7 @@ private:
     std::size_t spans_ = 0;      ///< of the numbers received, of all origins
     std::size_t from_first_ = 0; ///< those of them that begin with an origin's first item
     std::uint64_t arrivals_ = 0;
+    std::uint64_t intervals_ = 0;
     containers::tree_map<crdt::replica_id, log> logs_;
     containers::ring<item_key> order_; ///< the oldest first
     crdt::replica_id turn_;

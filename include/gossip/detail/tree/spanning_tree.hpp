@@ -156,6 +156,10 @@ public:
             ranges = std::move(summaries_.front().ranges);
         return ranges;
     }
+    /// Whether views have agreed for long, so that even a rare summary is understood.
+    bool is_stable(const peer_table& peers) const {
+        return peers.now() >= paused_until_ + stable_intervals * peers.settings.interval;
+    }
     /// False if the member may have another view, and needs an advert instead.
     bool send_summary(peer_table& peers, const member& to, const std::vector<item_range>& ranges) {
         refresh(peers);
@@ -191,7 +195,7 @@ public:
 private:
     static constexpr std::size_t max_kept = 16'384; ///< bytes of memory, for the next bundle
     static constexpr std::size_t max_summaries = 8;
-    static constexpr int pause_intervals = 5;
+    static constexpr int pause_intervals = 5, stable_intervals = 50;
 
     struct direction {
         time_point due = (time_point::max)();
