@@ -68,7 +68,7 @@ public:
     }
 
 private:
-    static constexpr std::chrono::seconds longest_wait{60};
+    static constexpr std::chrono::seconds longest_wait{60}, spot_check_period{60};
 
     void log(const std::string& text) const {
         if (std::getenv("JOINERY_VERBOSE") == nullptr ||
@@ -195,10 +195,19 @@ private:
         log("awaits " + what);
         std::vector<state_dots> sources = all_.handed_over;
         for (const std::size_t i : all_.running()) sources.push_back(all_.view(i));
+        await_dots(what, limit, sources, dot_oracle::scope::visible);
+        // The cancellation of a dot that a member never held spreads only by spot checks, each with
+        // one random member, which may lack it too.
+        await_dots(what + " of cancellations", 5 * spot_check_period, sources,
+                   dot_oracle::scope::all);
+    }
+    void await_dots(const std::string& what, std::chrono::seconds limit,
+                    std::vector<state_dots> sources, dot_oracle::scope asked) {
         tally_.await(all_, what, limit, [&] {
             for (; !sources.empty(); sources.pop_back())
                 for (const std::size_t i : all_.running()) {
-                    std::string missing = all_.oracle.missing(cluster::name(i), sources.back());
+                    std::string missing =
+                        all_.oracle.missing(cluster::name(i), sources.back(), asked);
                     if (!missing.empty()) return missing;
                 }
             return std::string();

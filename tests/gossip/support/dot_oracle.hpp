@@ -103,14 +103,17 @@ public:
 
     const state_dots& view(const std::string& member) { return views_[member]; }
 
+    // Whether to count the cancellation of a dot that a member never held, which no read shows.
+    enum class scope : std::uint8_t { all, visible };
     // Names something that the member lacks of `source`, or returns "". It needs all cancellations
     // of the source, and each live dot that no write has cancelled since.
-    std::string missing(const std::string& member, const state_dots& source) {
+    std::string missing(const std::string& member, const state_dots& source,
+                        scope asked = scope::all) {
         const state_dots& own = views_[member];
         const field_dots none;
         for (const auto& [path, field] : source) {
             const std::string found =
-                missing_in_field(own.contains(path) ? own.at(path) : none, field, path);
+                missing_in_field(own.contains(path) ? own.at(path) : none, field, path, asked);
             if (!found.empty()) return member + found;
         }
         return "";
@@ -173,7 +176,7 @@ private:
     }
 
     std::string missing_in_field(const field_dots& own, const field_dots& source,
-                                 const std::string& path) {
+                                 const std::string& path, scope asked) {
         std::string found;
         const auto note = [&](const char* fault, const crdt::dot& dot) {
             if (found.empty()) found = fault + name_of(path, dot);
@@ -183,7 +186,7 @@ private:
         });
         history& writes = histories_[path];
         for_each_dot(source.seen.difference(own.seen), [&](const crdt::dot& dot) {
-            if (!found.empty()) return;
+            if (!found.empty() || (asked == scope::visible && !source.live.contains(dot))) return;
             const write& unseen = writes[dot];
             if (!source.live.contains(dot))
                 note(" lacks the cancellation of ", dot);
