@@ -36,7 +36,7 @@ public:
         const link::end& self = peers.members.self.links.self;
         const std::size_t size = to->link.size_of(self, bytes) + 1;
         if (bytes.size() > room(peers, *to) || size > buffer.size()) return std::nullopt;
-        if (to->limit < peers.settings.max_datagram) peers.search_path(*to); // it may have widened
+        peers.widen_path(*to);
         to->link.seal(self, static_cast<std::byte>(kind_), bytes, buffer.first(size));
         ++peers.stats.datagrams_out;
         peers.stats.bytes_out += size;

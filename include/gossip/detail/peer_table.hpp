@@ -87,6 +87,11 @@ public:
         members.paths.begin(members.self, *members.self.find(to.number));
     }
 
+    /// Larger datagrams would pay, and a narrow path may have widened.
+    void widen_path(const member& to) {
+        if (room(to) < room()) members.paths.widen(members.self, *members.self.find(to.number));
+    }
+
     /// A live member; null if there is none of that number.
     member* find(member_id number) {
         member* found = members.self.find(number);
@@ -212,7 +217,7 @@ public:
         const auto shorter = may_shrink ? compressed_for(to, message) : std::nullopt;
         if (shorter) message = *shorter;
         std::vector<std::byte> offer;
-        if (room(to) < room() && 2 * message.size() > room(to)) search_path(to); // it may be wider
+        if (2 * message.size() > room(to)) widen_path(to);
         if (message.size() > room(to)) {
             if (!blobs.acceptable(message.size())) {
                 record_of(to).lacks_oversized = true;

@@ -31,12 +31,16 @@ public:
         for (const search& each : all_) next = (std::min)(next, each.next_round);
         return next;
     }
-    /// To be called when answers of the member are missing, or it could be sent more at a time. It
-    /// then tries the way back.
+    /// To be called when answers of the member are missing. It then tries the way back.
     void begin(const this_member& self, member& to) {
         if (self.now() < to.next_search) return;
         all_.push_back({.whom = to.number, .next_round = self.now() + first_delay});
         to.next_search = never;
+    }
+    /// To be called when the member could be sent more at a time.
+    void widen(const this_member& self, member& to) {
+        if (self.now() - widening_pause * self.settings.probe_interval >= to.next_search)
+            begin(self, to);
     }
     /// A ping of so many bytes was answered.
     void reached(this_member& self, member& to, std::size_t size) {
@@ -75,7 +79,8 @@ private:
     static constexpr std::size_t sizes[] = {1200, 1000, this_member::any_path};
     static constexpr std::size_t control = 1; ///< the size that names a ping without padding
     static constexpr unsigned least_failures = 6, max_silent_rounds = 8;
-    static constexpr int pause_if_wide = 5, pause_if_narrow = 30; ///< periods until the next search
+    static constexpr int pause = 5;           ///< periods between two searches
+    static constexpr int widening_pause = 25; ///< further ones, unless datagrams get lost
 
     struct search {
         member_id whom = nobody;
@@ -110,7 +115,6 @@ private:
     /// `size` is 0 if only controls were answered.
     static void conclude(this_member& self, member& to, std::size_t size) {
         const bool is_narrow = size < self.settings.max_datagram;
-        const int pause = is_narrow ? pause_if_narrow : pause_if_wide;
         to.next_search = self.now() + pause * self.settings.probe_interval;
         if (size == 0)
             to.limit = (std::min)(to.limit, this_member::any_path);
