@@ -45,9 +45,13 @@ public:
             if (std::find(made.begin(), made.end(), next.whom) == made.end())
                 made.push_back(next.whom);
         };
-        for (std::size_t circle = 0; circle < circles_; ++circle)
+        const bool needs_second = circles_ > 1 && !has_detour();
+        // A member that is alone in its zone can spare a random circle for that.
+        const bool can_spare = close_.empty() && all_.size() > few && circles_ > 2;
+        const std::size_t circles = needs_second && can_spare ? circles_ - 1 : circles_;
+        for (std::size_t circle = 0; circle < circles; ++circle)
             take(circle == 0 ? successor(all_, 0, 1) : close_neighbour(circle));
-        if (circles_ > 1 && !has_detour()) take(successor(all_, 0, 2));
+        if (needs_second) take(successor(all_, 0, 2));
         return made;
     }
 

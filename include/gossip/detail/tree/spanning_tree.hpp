@@ -65,7 +65,7 @@ public:
     /// Each new item counts toward the load.
     void note(const peer_table& peers, const item& one) {
         if (fits(peers, one))
-            policy_.on_item(one.bytes.size(), peers.members.live_count(), zones_ > 1);
+            policy_.on_item(one.bytes.size(), peers.members.live_count(), saves_crossings(peers));
     }
     void note_stream() { policy_.on_stream(); }
     void note_overtaken() { policy_.on_overtaken(); }
@@ -77,7 +77,7 @@ public:
         refresh(peers);
         if (!is_agreed(peers)) return false;
         return own.bytes.size() <= tree_policy::max_small ||
-               ((is_join || view_.has_zones) && takes_large());
+               ((is_join || saves_crossings(peers)) && takes_large());
     }
     /// Until when own updates can wait to be joined.
     time_point next_departure(const peer_table& peers) const {
@@ -212,6 +212,10 @@ private:
 
     static bool fits(const peer_table& peers, const item& one) {
         return one.bytes.size() + tree_edge::overhead <= peers.room();
+    }
+    /// An item enters a zone of one member once in any case.
+    bool saves_crossings(const peer_table& peers) const {
+        return zones_ > 1 && peers.members.live_count() + 1 >= 2 * zones_;
     }
     bool takes_large() const { return view_.is_extended && policy_.has_room_for_large(); }
     /// Whether it leaves the subtree of this member.

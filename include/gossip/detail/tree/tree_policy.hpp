@@ -24,10 +24,10 @@ public:
     static constexpr std::size_t max_bytes = std::size_t{32} << 10U;
 
     /// An item that fits a bundle was made here, or has come for the first time.
-    void on_item(std::size_t bytes, std::size_t receivers, bool has_zones) {
+    void on_item(std::size_t bytes, std::size_t receivers, bool counts_large) {
         ++arrivals_;
         all_bytes_.latest += bytes;
-        if (has_zones && arrivals_ >= least_items) busy_ = lasting;
+        if (counts_large && arrivals_ >= least_items) busy_ = lasting;
         if (bytes > max_small) return;
         if (++items_.latest >= least_items) busy_ = lasting;
         if (items_.estimate() * receivers > max_pushes) crowded_ = lasting;
