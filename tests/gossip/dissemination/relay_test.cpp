@@ -228,4 +228,16 @@ TEST_CASE("a full relay stays within its cap while items of many sizes pass thro
     CHECK(memory <= cap);
 }
 
+TEST_CASE("members that name different evicted items of an origin report no new loss in turn") {
+    joinery::gossip::detail::relay held(1000, 8);
+    const joinery::crdt::replica_id origin{1};
+    CHECK(held.note_lost({origin, 5}));
+    CHECK(held.note_lost({origin, 7}));
+    CHECK(!held.note_lost({origin, 5}));
+    CHECK(!held.note_lost({origin, 7}));
+    // A number that no writer has reached hides no later loss.
+    CHECK(held.note_lost({origin, 1'000'000}));
+    CHECK(held.note_lost({origin, 8}));
+}
+
 } // namespace relay_test

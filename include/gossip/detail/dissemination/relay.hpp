@@ -255,10 +255,14 @@ public:
         }
         return all;
     }
-    /// A member has evicted this missing item. False if it is the same as last time.
+    /// A member has evicted this missing item. False if that is no news: the last such item was the
+    /// same, or a slightly later one, whose repair brings this one too.
     bool note_lost(const item_key& key) {
-        return !has_room_for(key.origin) ||
-               std::exchange(log_of(key.origin).lost, key.sequence) != key.sequence;
+        if (!has_room_for(key.origin)) return true;
+        std::uint64_t& lost = log_of(key.origin).lost;
+        if (key.sequence <= lost && lost - key.sequence < max_gaps) return false;
+        lost = key.sequence;
+        return true;
     }
 
     /// At most `most` ranges of held items: half of them the latest, the others in turn.
