@@ -260,8 +260,9 @@ private:
         peers.record_of(from).size_units =
             static_cast<std::uint16_t>(std::min<std::uint64_t>(units, 0xffff));
         tell_of_earlier_run(from);
-        if (theirs.root != state.root().lo) dissemination.tell_fresh(peers, from);
-        compare(state, from, theirs, came.what == kind::ack);
+        const bool is_reply = came.what == kind::ack;
+        if (theirs.root != state.root().lo) dissemination.tell_fresh(peers, from, theirs, is_reply);
+        compare(state, from, theirs, is_reply);
         if (!peers.settings.repair && peers.record_of(from).differs)
             send_digest(state, from, standing::reply); // with all adverts: nothing else would help
     }

@@ -118,6 +118,10 @@ TEST_CASE("the only update of a member arrives soon after an outage, while other
                      fanout + std::string("seconds=10 "));
 }
 
+TEST_CASE("a member that is cut off from all who advertise to it gets updates from the others") {
+    check_rows({{"cut-off-reader", {{"impaired_p50", 1000}, {"impaired_max", 10'000}}, 8}});
+}
+
 TEST_CASE("an evicted update is repaired once, however long its origin stays quiet") {
     const auto sessions = [](const char* length) {
         return play_scene("quiet-writer-evicted", length).statistics["repair_sessions"];
@@ -140,6 +144,7 @@ TEST_CASE("a path that drops full datagrams stalls updates only briefly") {
     check_rows({{"stream-mtu1280", {{"impaired_max", 400}, {"bytes", 200}}},
                 {"stream-mtu1000", {{"impaired_max", 400}, {"impaired_p50", 100}}},
                 {"stream-mtu-drops", {{"impaired_max", 400}}},
+                {"stream-mtu-drops-twice", {{"impaired_max", 1000}}},
                 {"tree-mtu1280", {{"impaired_max", 1000}, {"bytes", 250}}},
                 {"zones-mtu1000", {{"impaired_max", 1000}, {"impaired_p50", 150}}},
                 {"blobs-mtu1000", {{"impaired_max", 1000}}}});
@@ -157,6 +162,10 @@ TEST_CASE("a narrow path is reported, and an outage or a full link is not") {
 
 TEST_CASE("any update that fits a datagram crosses to each zone about once") {
     check_rows({{"zones3-n48-450", {{"cross_zone_bytes", 1500}, {"delay_p99", 200}}}});
+}
+
+TEST_CASE("a member that is alone in its zone does not send a large update to all zones") {
+    check_rows({{"zones12-thin-uplinks", {{"delay_p99", 600}}, 5}});
 }
 
 TEST_CASE("each member of a busy cluster reports a 17th zone once") {

@@ -7,7 +7,7 @@
 #include "advert_list.hpp"
 #include "holdings.hpp"
 #include "item_sender.hpp"
-#include "overlay.hpp"
+#include "neighbourhood.hpp"
 #include "pulls.hpp"
 #include "random_members.hpp"
 #include "relay.hpp"
@@ -80,6 +80,8 @@ public:
             peers.report(incident::item_lost);
         tree.begin_interval(peers, relay);
         send_summary(peers, tree.take_due_summary(peers));
+        if (const member* grafted = neighbourhood_.grafted(peers))
+            advertise_briefly(peers, *grafted, neighbourhood_.late_adverts(relay));
         if (peers.settings.membership)
             send_reminder(peers, reminders_.begin_interval(relay, is_at_rest));
     }
@@ -199,8 +201,13 @@ public:
     bool news_is_due(const peer_table& peers) const { return peers.now() >= next_news_; }
     bool may_tell(const peer_table& peers) const { return peers.now() >= next_turn_; }
     /// The member lacks something, or this one does: the latest items may be that.
-    void tell_fresh(peer_table& peers, const member& to) {
-        if (is_hot(peers) && !tree.is_active()) advertise(peers, to, relay.fresh(max_fresh));
+    /// Under the tree they are mostly in flight, unless the member's state has stopped changing.
+    void tell_fresh(peer_table& peers, const member& to, const standing& theirs, bool is_reply) {
+        if (!is_hot(peers)) return;
+        if (!tree.is_active()) return advertise(peers, to, relay.fresh(max_fresh));
+        if ((theirs.flags & standing::quiet) != 0)
+            return advertise(peers, to, relay.adverts(max_fresh));
+        if (!is_reply) advertise_briefly(peers, to, last_summary_);
     }
     void handle(peer_table& peers, member& from, advert_message& message) {
         peer_record& its = peers.record_of(from);
@@ -233,6 +240,7 @@ public:
         const bool again = send_items(peers, from, message.ranges, peers.stats.items_relayed);
         if (again && message.tries != 0) peers.search_path(from);
         holdings.note(from.number, message.ranges);
+        if (peers.settings.membership) neighbourhood_.on_pull(peers, relay, from);
         item_sender::send_gone(peers, relay, from, message.ranges);
     }
     /// Takes items in; join(item) says what became of each.
@@ -356,14 +364,7 @@ private:
     }
 
     const std::vector<member_id>& neighbours(const peer_table& peers) {
-        const roster& all = peers.roster();
-        if (std::exchange(overlay_of_, all.changes()) == all.changes()) return neighbours_;
-        overlay circles(peers.settings.fanout, peers.members.self.links.self.run,
-                        peers.settings.zone);
-        for (const member_id each : all.live())
-            circles.add(each, all.find(each)->run, all.find(each)->known.zone);
-        neighbours_ = circles.neighbours();
-        return neighbours_;
+        return neighbourhood_.neighbours(peers);
     }
 
     void plan_news(const peer_table& peers) {
@@ -403,17 +404,24 @@ private:
         if (news_.size() < max_pushes) add_to(news_, fresh.key);
     }
     /// The neighbours get one in turn.
-    void send_summary(peer_table& peers, const std::vector<item_range>& ranges) {
+    void send_summary(peer_table& peers, std::vector<item_range> ranges) {
         if (ranges.empty() || neighbours(peers).empty()) return;
-        const member& to = *peers.find(neighbours_[++summaries_ % neighbours_.size()]);
-        if (!tree.send_summary(peers, to, ranges)) advertise(peers, to, ranges);
+        last_summary_ = std::move(ranges);
+        const std::vector<member_id>& all = neighbours(peers);
+        const member& to = *peers.find(all[++summaries_ % all.size()]);
+        if (!tree.send_summary(peers, to, last_summary_)) advertise(peers, to, last_summary_);
     }
     /// The neighbours get one in turn, and then a random member, since they may be cut off.
     void send_reminder(peer_table& peers, const std::vector<item_range>& ranges) {
         if (ranges.empty() || neighbours(peers).empty()) return;
-        const std::size_t turn = reminders_sent_++ % (neighbours_.size() + 1);
-        const member& to = *peers.find(turn < neighbours_.size() ? neighbours_[turn]
-                                                                 : random_members(peers, 1)[0]);
+        const std::vector<member_id>& all = neighbours(peers);
+        const std::size_t turn = reminders_sent_++ % (all.size() + 1);
+        const member& to = *peers.find(turn < all.size() ? all[turn] : random_members(peers, 1)[0]);
+        advertise_briefly(peers, to, ranges);
+    }
+    /// A summary is shorter than an advert, but a member with another view cannot read it.
+    void advertise_briefly(peer_table& peers, const member& to,
+                           const std::vector<item_range>& ranges) {
         if (!tree.is_stable(peers) || !tree.send_summary(peers, to, ranges))
             advertise(peers, to, ranges);
     }
@@ -453,8 +461,8 @@ private:
     std::vector<item_range> pushes_;
     std::vector<item_range> news_;     ///< of items to be told
     std::vector<item_range> repeated_; ///< told once, over a path that loses much
-    std::vector<member_id> neighbours_;
-    std::uint64_t overlay_of_ = ~std::uint64_t{0}; ///< changes of the roster
+    neighbourhood neighbourhood_;
+    std::vector<item_range> last_summary_;
     time_point hot_until_ = (time_point::min)();
     time_point next_news_ = (time_point::max)(); ///< when news is to be told
     time_point next_turn_ = (time_point::min)();
