@@ -83,6 +83,11 @@ def delays(whose: str) -> Line:
     return fixed(0, *each(ON_TEN, (f"{whose}delay, median", f"{whose}delay, p99")))
 
 
+def across_zones(scene: str, value_bytes: int) -> Line:
+    row = f"{scene}: cross_zone_bytes, median"
+    return [Figure((row,), 0), Figure((row,), scale=1 / value_bytes)]
+
+
 def busy_delays(*scenarios: str) -> Line:
     return fixed(0, *each("{}: delay_p99, median", scenarios))
 
@@ -93,6 +98,12 @@ GOSSIP: Tables = {
     "chitchat": delays("chitchat's "),
     "0.25 ms one way": busy_delays("n10-r200-all", "n50-r200-all"),
     "the same with 10 % loss": busy_delays("loss10-n10", "loss10-n50-r200"),
+    "on the spanning tree": across_zones("zones3-n24", 200),
+    "the same with 48 members": across_zones("zones3-n48-450", 450),
+    "ten values of 4,000 bytes": across_zones("zones3-n24-4k", 4000),
+    "900 values a second": across_zones("zones3-n24-r900", 200),
+    "a member restarts every": across_zones("zones3-restarts", 200),
+    "51 members in 17 zones": across_zones("zones17-n51", 200),
     "an update reaches 100 nodes": fixed(1, "rounds to all, p99, N=100, loss 0 %"),
     "the same with 30 % loss": fixed(1, "rounds to all, p99, N=100, loss 30 %"),
     "an update reaches 1,000 nodes": ["seconds to all, mean, world"],
