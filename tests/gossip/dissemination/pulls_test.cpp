@@ -237,4 +237,20 @@ TEST_CASE("what is from the future is not asked for until the wall is there") {
     CHECK(few.ask(6, 1, 3) == 1); // no more than that many are remembered
 }
 
+TEST_CASE("a pull whose timeout was inflated does not hold up another source for that long") {
+    namespace detail = joinery::gossip::detail;
+    const auto switches = [](joinery::gossip::duration first_timeout) {
+        const detail::relay known(1000, 8);
+        const std::vector<detail::item_range> adverts{{joinery::crdt::replica_id{1}, 1, 1}};
+        const joinery::gossip::time_point asked{}, later = asked + 300ms;
+        detail::pulls waiting(8);
+        std::vector<detail::item_range> ranges;
+        waiting.plan(adverts, known, 1, asked, asked + first_timeout, ranges);
+        waiting.plan(adverts, known, 2, later, later + 50ms, ranges);
+        return !ranges.empty();
+    };
+    CHECK(switches(1600ms));
+    CHECK(!switches(50ms));
+}
+
 } // namespace pulls_test

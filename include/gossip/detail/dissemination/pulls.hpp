@@ -53,7 +53,8 @@ public:
                 has_more = has_more || count == max_from_one || (is_new && size() >= max_);
                 if (has_more || ++looked > 4 * max_) return false;
                 if (held_off_.contains(key)) return true;
-                if (!is_new && !may_switch(at->second, from, before == 0 && count < few, now))
+                if (!is_new &&
+                    !may_switch(at->second, from, before == 0 && count < few, now, deadline - now))
                     return true;
                 start(key, from, now, deadline);
                 add_to(ranges, key);
@@ -254,8 +255,11 @@ private:
         }
         next_deadline_ = (std::min)(next_deadline_, soon);
     }
-    static bool may_switch(const pull& at, member_id to, bool is_idle, time_point now) {
+    static bool may_switch(const pull& at, member_id to, bool is_idle, time_point now,
+                           duration timeout) {
         if (at.from == to) return false;
+        // The late answers of a member that has paused inflate all timeouts for a moment.
+        if (is_idle && at.patience > 4 * timeout && now >= at.asked + 4 * timeout) return true;
         return at.tries >= patient_tries || (is_idle && now >= at.asked + slow);
     }
 
