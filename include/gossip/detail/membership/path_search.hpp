@@ -6,7 +6,6 @@
 #include "this_member.hpp"
 
 #include <algorithm>
-#include <chrono>
 #include <cstddef>
 #include <utility>
 
@@ -32,13 +31,15 @@ public:
         return next;
     }
     /// To be called when answers of the member are missing. It then tries the way back.
-    void begin(const this_member& self, member& to) {
-        if (self.now() < to.next_search) return;
-        all_.push_back({.whom = to.number, .next_round = self.now() + first_delay});
+    void begin(this_member& self, member& to) {
+        if (self.now() < to.next_search || self.leaving) return;
+        const duration timeout = (std::max)(self.settings.probe_timeout, 2 * to.known.round_trip);
+        all_.push_back({.whom = to.number, .next_round = self.now() + timeout});
         to.next_search = never;
+        send_round(self, to, all_.back());
     }
     /// To be called when the member could be sent more at a time.
-    void widen(const this_member& self, member& to) {
+    void widen(this_member& self, member& to) {
         if (self.now() - widening_pause * self.settings.probe_interval >= to.next_search)
             begin(self, to);
     }
@@ -51,6 +52,9 @@ public:
         to.limit = found->largest = (std::max)(found->largest, size);
         if (size < self.settings.max_datagram) return;
         conclude(self, to, size);
+        // Random loss explains this search, and would keep starting others.
+        if (found->failures + found->silent_rounds > 1)
+            to.next_search += lossy_pause * self.settings.probe_interval;
         all_.erase(found);
     }
     void tick(this_member& self, const failure_detector& detector) {
@@ -74,12 +78,11 @@ public:
 
 private:
     static constexpr time_point never = (time_point::max)();
-    /// A tick that begins a search must not leave a deadline that has come already.
-    static constexpr duration first_delay = std::chrono::milliseconds(1);
     static constexpr std::size_t sizes[] = {1200, 1000, this_member::any_path};
     static constexpr std::size_t control = 1; ///< the size that names a ping without padding
     static constexpr unsigned least_failures = 6, max_silent_rounds = 8;
     static constexpr int pause = 5;           ///< periods between two searches
+    static constexpr int lossy_pause = 10;    ///< further ones on a path that is wide, but lossy
     static constexpr int widening_pause = 25; ///< further ones, unless datagrams get lost
 
     struct search {
