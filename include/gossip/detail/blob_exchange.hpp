@@ -57,6 +57,7 @@ struct blob_exchange {
         peers.record_of(from).sent_piece = peers.now();
         with.dissemination.pulls.note_progress(from.number, peers.now());
         if (made == blobs::progress::more) fetch_more(peers, piece.digest);
+        peers.blobs.hurry_after(piece, peers.now() + peers.settings.interval / 4);
         if (made == blobs::progress::wrong) ++peers.stats.blobs_failed;
         if (made != blobs::progress::complete) return {};
         ++peers.stats.blobs_verified;

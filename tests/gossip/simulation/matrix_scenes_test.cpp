@@ -151,6 +151,10 @@ TEST_CASE("a path that drops full datagrams stalls updates only briefly") {
     CHECK(play_scene("tree-mtu1280").statistics["tree_overloads"] == 0);
 }
 
+TEST_CASE("a lost piece of a large update is asked for again without the full timeout") {
+    check_rows({{"loss5-blobs", {{"delay_p50", 200}}}});
+}
+
 TEST_CASE("a narrow path is reported, and an outage or a full link is not") {
     CHECK(count_events("path_limit", "stream-mtu1280") >= 2);
     for (const std::uint64_t seed : gossip_test::seeds(4)) {

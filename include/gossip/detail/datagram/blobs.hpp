@@ -90,6 +90,7 @@ public:
         made.to = each.sources[chance.below(each.sources.size())];
         made.ranges = gaps(each, chunk);
         if (made.ranges.empty()) return std::nullopt;
+        each.tail = each.asked.empty() ? made.ranges.back().offset + made.ranges.back().length : 0;
         for (const byte_range& range : made.ranges) each.asked.insert(range.offset);
         each.deadline = deadline;
         return made;
@@ -116,6 +117,13 @@ public:
             whole.insert(whole.end(), bytes.begin(), bytes.end());
         forget(at);
         return wire::content_digest(whole) == piece.digest ? progress::complete : progress::wrong;
+    }
+
+    /// A source answers in order, so after its last piece the missing ones are overdue `soon`.
+    void hurry_after(const piece_message& piece, time_point soon) {
+        const auto at = fetched_.find(piece.digest);
+        if (at != fetched_.end() && at->second.tail == piece.offset + piece.bytes.size())
+            at->second.deadline = soon;
     }
 
     /// Overdue fetches: those to ask for again. Those without progress are given up, unless their
@@ -170,6 +178,7 @@ private:
         containers::tree_map<std::uint64_t, std::vector<std::byte>> pieces;
         containers::tree_set<std::uint64_t> asked;
         std::uint64_t next = 0; ///< what lies before it is here or was asked for
+        std::uint64_t tail = 0; ///< where the only open question ends; 0 if there are several
         std::vector<member_id> sources;
         time_point deadline = (time_point::min)();
         unsigned tries = 0;
