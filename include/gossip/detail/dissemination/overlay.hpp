@@ -21,8 +21,8 @@ namespace joinery::gossip::detail {
 ///
 /// In a small zone, circles would often give the same neighbour, and a member could depend on one
 /// other. There the neighbours are instead the first, second, fourth and so on in the first circle.
-/// That circle may also enter or leave a small zone only once. A member whose successor would be the
-/// only way onwards therefore has its second successor as a neighbour too.
+/// That circle may also enter or leave a small zone only once. A member whose successor would be
+/// the only way onwards therefore has its second successor as a neighbour too.
 ///
 /// State      own place; the other members, and those of them in the own zone.
 /// Invariant  all but the first circle are of the own zone, if it has other members.
@@ -68,8 +68,8 @@ private:
     static std::uint64_t hash_of(std::string_view zone) {
         return wire::content_hash64(bytes_of(zone));
     }
-    /// Whether news reaches the second successor without the first: forwards along the first circle,
-    /// and back within any zone.
+    /// Whether news reaches the second successor without the first: forwards along the first
+    /// circle, and back within any zone.
     bool has_detour() const {
         if (close_.size() == all_.size()) return true;
         containers::tree_map<std::uint64_t, std::uint64_t> zones; // by distance
