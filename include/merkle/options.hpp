@@ -14,7 +14,7 @@ struct options {
     std::uint64_t max_credit = 1U << 20U;  ///< how much of that a responder grants at most
     std::uint64_t max_bytes = 256U << 20U; ///< of a session, both ways
     unsigned max_rounds = 64;              ///< how often a session asks again
-    std::size_t max_found = 1U << 20U;     ///< differences out of one frame
+    std::size_t max_found = 1U << 20U;     ///< differences out of one frame, at least 48
     unsigned digest_bits = 64;             ///< of truncated digests; fewer only to test collisions
     double estimate_factor = 1;            ///< other than 1 only to test wrong estimates
     std::size_t max_steps = 1U << 20U;     ///< entries or groups looked at for one frame, about

@@ -158,9 +158,7 @@ private:
         bool told(const detail::group& of) const {
             return self.pending_.asked(of.first()) > self.turn_;
         }
-        bool full(std::size_t more) const {
-            return self.found_.size() + more > self.allowed_.max_found;
-        }
+        void defer() { self.stopped_ = true; }
         void report(const detail::record& held, bool changed) {
             if (self.reported_.insert(held.position))
                 self.found_.push_back({self.id_of_(held.position), changed});

@@ -89,14 +89,9 @@ private:
         const Index& here;
         answer& made;
         detail::frame_builder& out;
-        std::size_t max_found;
 
         bool wants(const detail::group&) const { return true; }
-        bool full(std::size_t more) const {
-            const bool is = made.found.size() + more > max_found;
-            if (is) out.stop();
-            return is;
-        }
+        void defer() { out.stop(); }
         void report(const detail::record& held, bool changed) {
             made.found.push_back({here.record_id(held.position), changed});
         }
@@ -153,7 +148,7 @@ private:
         header.write(w);
         detail::frame_builder out(w.take(), allowed_.frame_limit, room,
                                   {asked.salt, detail::low_bits(allowed_.digest_bits)});
-        owner<Index> mine{here, made, out, allowed_.max_found};
+        owner<Index> mine{here, made, out};
         const std::size_t width = header.flags & detail::width_mask;
         detail::exchange<Index, owner<Index>> with(here, out, mine, asked.salt, {width, asked.turn},
                                                    {width, asked.turn}, allowed_);

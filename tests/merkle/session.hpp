@@ -103,7 +103,8 @@ struct outcome {
     std::size_t changed = 0; // told as such, by either side
     std::size_t messages = 0, question_bytes = 0, answer_bytes = 0, largest = 0, retries = 0;
     std::size_t steps = 0;
-    double most_amplified = 0; // answer bytes, less the credit, per byte of the question
+    std::size_t most_found = 0; // by one frame, on either side
+    double most_amplified = 0;  // answer bytes, less the credit, per byte of the question
     std::size_t bytes() const { return question_bytes + answer_bytes; }
 };
 
@@ -159,6 +160,7 @@ void answer_one(const Index& b, const merkle::responder& answering, const bytes&
         back.send(how.answers(frame));
     }
     made.answer_bytes += size;
+    made.most_found = std::max(made.most_found, got.found.size());
     const double credit = question.size() > 20 ? 1 << 20 : 0;
     made.most_amplified = std::max(
         made.most_amplified, (static_cast<double>(size) - credit) /
@@ -196,6 +198,7 @@ outcome<Index> run(two_sides<Index>& sides, merkle::reconciler<Index>& asking,
         for (; !back.empty(); ++made.steps) {
             how.between();
             const auto got = asking.receive(sides.a, back.take());
+            made.most_found = std::max(made.most_found, got.found.size());
             for (const auto& each : got.found) {
                 made.found_a.insert(each.id);
                 ++made.found_a_times;

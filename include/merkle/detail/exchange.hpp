@@ -21,8 +21,8 @@ enum class mode : std::uint8_t { cells, digests, lists };
 /// What both sides do with the blocks of one frame.
 ///
 /// Owner says which groups are wanted and hears what became of them: wants(group),
-/// report(record, changed), full(), told(group) in this turn, settled(group),
-/// refined(group, level, mode), closed(block, good, bad).
+/// report(record, changed), defer() when max_found is reached, told(group) in this turn,
+/// settled(group), refined(group, level, mode), closed(block, good, bad).
 ///
 /// Cost       bounded by the frame, by the room of the builder and by max_steps: a group whose own
 ///            side is large is split before it is scanned.
@@ -49,6 +49,7 @@ public:
           width_out_(to.width),
           max_listed_(allowed.frame_limit * 8 / (mark_bits + 1)),
           max_steps_(allowed.max_steps),
+          max_found_((std::max)(allowed.max_found, plain_list)),
           closing_{salt, low_bits(allowed.digest_bits)},
           marks_in_{wire::mix(salt, from.turn), low_bits((std::min)(allowed.digest_bits, 32U))},
           marks_out_{wire::mix(salt, to.turn), closing_.mask & low_bits(32)} {}
@@ -92,10 +93,10 @@ public:
         resolution made;
         const auto own = sum(of);
         if (!resolve(index_, of, own, theirs, width_in_, made)) return false;
-        room = answer_resolved(of, made, own.count);
+        room = has_room_for(made.mine_count) && answer_resolved(of, made, own.count);
         if (!room) return false;
         for (std::size_t i = 0; i < made.mine_count; ++i)
-            owner_.report(made.mine[i], made.changed(made.mine[i]));
+            report(made.mine[i], made.changed(made.mine[i]));
         owner_.settled(of);
         found_ += made.mine_count + made.theirs_count;
         return true;
@@ -142,6 +143,18 @@ private:
     }
     std::size_t count(const group& of) const {
         return index_.records().count(of.first(), of.last());
+    }
+
+    void report(const record& held, bool changed) {
+        ++reported_;
+        owner_.report(held, changed);
+    }
+    bool can_report(std::size_t more) const { return more <= max_found_ - reported_; }
+    // If not, the rest of the block is left to a later turn.
+    bool has_room_for(std::size_t more) {
+        if (can_report(more)) return true;
+        owner_.defer();
+        return false;
     }
 
     // Who asks for lists of far more groups than there are entries wants no lists.
@@ -265,12 +278,13 @@ private:
             if (!in.ok()) return false;
             if (!owner_.wants(each)) return true;
             const std::size_t own = count(each);
-            if (own > max_scanned && own / 4 > theirs.size() && each.level <= 60) {
+            const bool is_lopsided = own > max_scanned && own / 4 > theirs.size();
+            if ((is_lopsided || own > max_found_) && each.level <= 60) {
                 room = out_.add(block::want_lists, each.level + 4, {each.first_child(4), 16}) ==
                        frame_builder::outcome::placed;
                 if (room) owner_.refined(each, each.level + 4, mode::lists);
             } else {
-                room = !owner_.full(own) && answer_list(each, theirs);
+                room = has_room_for(own) && answer_list(each, theirs);
             }
             room = room && !out_.stopped();
             return room;
@@ -303,7 +317,7 @@ private:
                 mine.emplace_back(i, beside);
         }
         if (!answer_listed(of, lacking, common)) return false;
-        for (const auto& [i, changed] : mine) owner_.report(own[i].held, changed);
+        for (const auto& [i, changed] : mine) report(own[i].held, changed);
         listed_ += (std::max)(theirs.size(), own.size());
         listed_differences_ += mine.size() + static_cast<std::size_t>(
                                                  std::count(lacking.begin(), lacking.end(), true));
@@ -391,7 +405,6 @@ private:
     bool on_listed(const block_view& from) {
         bit_reader in(from.payload);
         containers::column<closed_group> closed;
-        bool room = true;
         from.for_each([&](const group& each) {
             const std::uint64_t closing = in.get(8);
             const std::uint32_t size = in.get_gamma();
@@ -401,9 +414,8 @@ private:
             if (form == 3 || (form == 2 && lacking.size() != size)) in.refuse();
             if (!in.ok()) return false;
             if (!owner_.wants(each)) return true;
-            room = !owner_.full(count(each));
-            if (!room) return false;
-            closed_group one{each, {}, size <= max_listed_ && count(each) == size, {}};
+            const bool is_as_listed = size <= max_listed_ && count(each) == size;
+            closed_group one{each, {}, is_as_listed && steps_ <= max_steps_, {}};
             std::size_t at = 0;
             if (one.right && form == 0) {
                 one.common = sum(each).sum;
@@ -421,11 +433,11 @@ private:
             closed.push_back(std::move(one));
             return true;
         });
-        if (!room) out_.stop();
-        return room ? close(from, in, closed) : true;
+        return close(from, in, closed);
     }
 
     // Groups that are not right each by itself are wrong; if all are and the sum is not, all are.
+    // A group with more than can still be reported fails too, and so is compared again.
     bool close(const block_view& from, bit_reader& in, containers::column<closed_group>& closed) {
         if (!in.ok()) return false;
         digest common;
@@ -442,12 +454,12 @@ private:
         const bool all_wrong = each_right && complete && closing_(common) != sent;
         containers::column<group> good, bad;
         for (const closed_group& one : closed) {
-            if (all_wrong || !one.right) {
+            if (all_wrong || !one.right || !can_report(one.found.size())) {
                 bad.push_back(one.of);
                 continue;
             }
             good.push_back(one.of);
-            for (const auto& [held, changed] : one.found) owner_.report(held, changed);
+            for (const auto& [held, changed] : one.found) report(held, changed);
         }
         owner_.closed(from, good, bad);
         return true;
@@ -460,7 +472,9 @@ private:
     std::size_t width_out_;
     std::size_t max_listed_; // entries in a list that was sent: it had to fit into a frame
     std::size_t max_steps_;
+    std::size_t max_found_;
     std::size_t steps_ = 0;
+    std::size_t reported_ = 0;
     closing_digest closing_;
     closing_digest marks_in_;
     closing_digest marks_out_;
