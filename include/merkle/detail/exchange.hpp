@@ -165,7 +165,10 @@ private:
             left -= (std::min)(each.length, left);
         }
         wanted.for_each([&](const group& each) {
-            if (!owner_.wants(each) || owner_.told(each)) return true;
+            if (!owner_.wants(each) || owner_.told(each)) {
+                look_at(1);
+                return !out_.stopped();
+            }
             const bool sent = send(each, as);
             if (sent && as == mode::lists) owner_.refined(each, each.level, mode::lists);
             return sent && !out_.stopped();
