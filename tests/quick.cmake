@@ -23,7 +23,7 @@ set(quick_tests_of_storage backend key_value_backend)
 set(quick_tests_of_gossip
   engine event joining limits mistakes updates
   detector membership partition
-  message relay repairing
+  message relay repairing sync
   replica restart
   nemesis simulation)
 

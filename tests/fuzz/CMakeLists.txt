@@ -107,6 +107,10 @@ foreach(name receive repair transfer sweep files members recovery trace channel 
   joinery_fuzz_target(engines ${name})
 endforeach()
 
+target_sources(joinery_fuzz_engines PRIVATE sync.cpp)
+joinery_fuzz_test(engines sync_server)
+joinery_fuzz_test(engines sync_client)
+
 if(JOINERY_CI)
   return()
 endif()

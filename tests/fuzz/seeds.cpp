@@ -16,6 +16,7 @@
 #include "../golden/family.hpp"
 #include "../stream/support/journal_keeper.hpp"
 #include "engines.hpp"
+#include "sync_scene.hpp"
 #include "target.hpp"
 
 namespace {
@@ -326,6 +327,29 @@ void write_checkpointer(folder to) {
     }
 }
 
+// Each message of a real session: a request alone, and a reply after the real server's.
+void write_sync(folder requests, folder replies) {
+    namespace inner = joinery::gossip::detail;
+    const auto followed_by = [](fuzz::bytes seed, const fuzz::bytes& message) {
+        append_part(seed, std::span(message).first(message.size() - 4));
+        return seed;
+    };
+    for (std::size_t number = 0; number < fuzz::sync_scene::count; ++number) {
+        fuzz::sync_scene scene(number);
+        joinery::gossip::sync_session session(scene.client, fuzz::sync_scene::session_seed);
+        fuzz::bytes earlier{static_cast<std::byte>(number)};
+        while (const auto request = session.request()) {
+            requests.add(followed_by({earlier.front()}, *request));
+            inner::sync_reply reply;
+            inner::decode_sync_message(scene.server.answer(*request), reply);
+            reply.request = 0; // matches any request
+            session.receive(inner::encode_sync_message(reply));
+            replies.add(followed_by(earlier, inner::encode_sync_message(reply)));
+            append_part(earlier, {});
+        }
+    }
+}
+
 } // namespace
 
 int main(int argc, char** argv) {
@@ -340,6 +364,7 @@ int main(int argc, char** argv) {
         write_engines(folder(root / "receive"), folder(root / "repair"), folder(root / "files"));
         write_sweep(folder(root / "sweep"));
         write_transfer(folder(root / "transfer"));
+        write_sync(folder(root / "sync_server"), folder(root / "sync_client"));
         write_members(folder(root / "members"));
         folder(root / "recovery").add({std::byte{1}, std::byte{1}, std::byte{0}, std::byte{4}});
         write_shards(folder(root / "shard_node"));

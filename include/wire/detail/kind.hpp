@@ -48,9 +48,8 @@ constexpr std::uint32_t combine_kinds(std::uint32_t hash) {
 /// A type with a codec of its own is told by its name and parameters. It says `widens` if the
 /// integers among them have no fixed width in its bytes.
 template <class T>
-constexpr std::uint32_t native_kind() {
-    std::uint32_t hash = fnv1a("struct");
-    if constexpr (named_schema<T>) hash = fnv1a(T::schema_name);
+constexpr std::uint32_t kind_named(std::string_view name) {
+    std::uint32_t hash = fnv1a(name);
     if constexpr (requires { T::schema_major; })
         if (T::schema_major != 1)
             hash = fnv1a_combine(hash, static_cast<std::uint32_t>(T::schema_major));
@@ -88,8 +87,10 @@ constexpr std::uint32_t kind_of() {
             fnv1a("map"));
     } else if constexpr (is_set<T>) {
         return fnv1a_combine(fnv1a("set"), kind_of<typename T::key_type>());
+    } else if constexpr (named_schema<T>) {
+        return kind_named<T>(T::schema_name);
     } else {
-        return native_kind<T>();
+        return kind_named<T>("struct");
     }
 }
 

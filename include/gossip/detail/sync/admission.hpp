@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "batches.hpp"
+#include "port.hpp"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+namespace joinery::gossip::detail {
+
+/// Refuses writes after which other clients could not sync the document.
+///
+/// State      the bytes of the context when it was last measured, plus what peers have sent since.
+/// Cost       a copy of the entries that a write changes. The context is measured only for the
+///            first write, and when it may have reached its limit.
+class sync_admission {
+public:
+    /// Throws sync_refusal.
+    void check(const sync_port& port, const sync_part& news) {
+        const std::vector<crdt::entry_id> ids = checked_ids(news, port.sizes());
+        std::size_t steps = 0;
+        const sync_part::pointer merged = port.entries(ids, steps);
+        merged->merge(news);
+        check_entries(*merged, ids, port.sizes().max_entry);
+        check_context(port, *news.dots());
+    }
+
+private:
+    // Concurrent values add up, so it is the merged entry that counts.
+    static void check_entries(const sync_part& from, id_span ids, std::uint64_t max_entry) {
+        if (ids.empty() || from.bytes() <= max_entry) return;
+        const sync_part::pointer entries = from.entries(ids);
+        if (ids.size() > 1) {
+            check_entries(*entries, ids.first(ids.size() / 2), max_entry);
+            check_entries(*entries, ids.subspan(ids.size() / 2), max_entry);
+        } else if (entries->bytes() > max_entry) {
+            throw sync_refusal{sync_outcome::entry_too_large};
+        }
+    }
+
+    void check_context(const sync_port& port, const sync_part& added) {
+        if (added.is_bottom()) return;
+        const std::size_t limit = port.options().max_context;
+        if (context_bytes_) {
+            *context_bytes_ += paged_bytes(added);
+            if (*context_bytes_ <= limit) return;
+        }
+        const sync_part::pointer context = port.context();
+        const std::uint64_t before = paged_bytes(*context);
+        context->merge(added);
+        const std::uint64_t after = paged_bytes(*context);
+        context_bytes_ = (std::max)(before, after);
+        if (after > limit && after > before) throw sync_refusal{sync_outcome::context_too_large};
+    }
+
+    static std::uint64_t paged_bytes(const sync_part& dots) {
+        std::uint64_t bytes = 0;
+        dots.split(sync_sizes::max_piece,
+                   [&](sync_part::pointer piece) { bytes += piece->bytes(); });
+        return bytes;
+    }
+
+    std::optional<std::uint64_t> context_bytes_;
+};
+
+} // namespace joinery::gossip::detail

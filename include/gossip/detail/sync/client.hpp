@@ -1,0 +1,350 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../../containers/column.hpp"
+#include "../../../containers/search_tree.hpp"
+#include "batches.hpp"
+#include "comparison.hpp"
+#include "messages.hpp"
+#include "port.hpp"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <utility>
+#include <vector>
+
+namespace joinery::gossip::detail {
+
+/// One session, in three phases: it reads the server's context; it compares and exchanges entries;
+/// and then it exchanges the cancellations of dots that one side has never seen.
+///
+/// State      the request that awaits its reply, and the work that is left in each phase.
+/// Invariant  no cancellation is merged, on either side, ahead of the value that has replaced it.
+/// Source     docs/internals/sync-protocol.md, and the rules Y of invariants.md beside it.
+class sync_client {
+public:
+    explicit sync_client(std::uint64_t seed) : seed_(seed) {}
+
+    bool has_ended() const { return has_ended_; }
+    /// The worst so far.
+    sync_outcome outcome() const { return outcome_; }
+
+    std::optional<std::vector<std::byte>> request(const sync_port& port) {
+        if (has_ended_) return std::nullopt;
+        if (encoded_.empty()) {
+            server_dots_ = port.bottom();
+            send(hello(port, {}));
+        }
+        return encoded_;
+    }
+
+    bool receive(sync_port& port, bytes_view bytes, sync_accept accept) {
+        if (has_ended_ || encoded_.empty()) return false;
+        sync_reply reply;
+        if (!attempt([&] { reply = checked_reply(port, bytes); })) return true;
+        if (reply.request != 0 && reply.request != wire::content_hash64(encoded_)) return false;
+
+        reply_bytes_ = bytes.size();
+        note(reply.outcome);
+        if (reply.step == sync_step::none) {
+            const bool is_equal = request_.step == sync_step::hello;
+            const bool is_refusal = reply.outcome > sync_outcome::unknown_values;
+            end(is_equal || is_refusal ? reply.outcome : sync_outcome::malformed);
+        } else if (reply.step != request_.step) {
+            end(sync_outcome::malformed);
+        } else if (reply.step == sync_step::hello) {
+            attempt([&] { on_hello(port, reply); });
+        } else if (reply.step == sync_step::compare) {
+            attempt([&] { on_compare(port, reply); });
+        } else {
+            on_exchange(port, reply, accept);
+        }
+        return true;
+    }
+
+private:
+    using part = sync_part::pointer;
+    using blobs = containers::column<sync_blob>;
+
+    void note(sync_outcome outcome) { outcome_ = (std::max)(outcome_, outcome); }
+    /// Something could not be synced, so cancellations may lack their replacements (Y6).
+    void note_gap(sync_outcome outcome) {
+        note(outcome);
+        has_gap_ = has_gap_ || outcome > sync_outcome::unknown_fields;
+    }
+    void end(sync_outcome outcome) {
+        note(outcome);
+        has_ended_ = true;
+    }
+    /// False if f has thrown, which ends the session.
+    bool attempt(containers::function_ref<void()> f) {
+        const sync_outcome failure = sync_guarded(f);
+        if (failure != sync_outcome::ok) end(failure);
+        return failure == sync_outcome::ok;
+    }
+
+    sync_reply checked_reply(const sync_port& port, bytes_view bytes) {
+        if (++replies_ > port.options().max_replies)
+            throw sync_refusal{sync_outcome::too_many_replies};
+        if (bytes.size() > port.sizes().longest_message())
+            throw sync_refusal{sync_outcome::message_too_large};
+        sync_reply reply;
+        if (!decode_sync_message(bytes, reply)) throw sync_refusal{sync_outcome::malformed};
+        return reply;
+    }
+    part decode_dots(const sync_port& port, const sync_blob& blob) {
+        const sync_port::decoded result = port.decode(blob, reply_bytes_);
+        note_gap(result.outcome);
+        return result.value->dots();
+    }
+
+    void send(sync_request request) {
+        request.nonce = static_cast<std::uint32_t>(wire::mix(seed_) + replies_);
+        encoded_ = encode_sync_message(request);
+        request_ = std::move(request);
+    }
+    void send_next(const sync_port& port) {
+        if (!comparison_.is_done() && uploads_.empty() && wanted_.size() < batch_size_) {
+            sync_request request = port.new_request(sync_step::compare);
+            request.frames = comparison_.next_frames(port, sizes_);
+            return send(std::move(request));
+        }
+        sync_request request = port.new_request(sync_step::exchange);
+        auto& body = request.exchange;
+        body.delta = pop(uploads_);
+        if (uploads_.empty() && body.delta.size() <= sizes_.entry_bytes()) {
+            add_fetch(port, request);
+            const bool has_all_entries = body.ids.empty() && wanted_.empty();
+            if (has_all_entries && comparison_.is_done()) add_cancellations(port, request);
+        }
+        const bool is_empty =
+            body.delta.empty() && body.cancelled.empty() && body.ids.empty() && body.dots.empty();
+        if (is_empty && comparison_.is_done()) return end(sync_outcome::ok);
+        send(std::move(request));
+    }
+    static sync_blob pop(blobs& from) {
+        if (from.empty()) return {};
+        sync_blob last = std::move(from.back());
+        from.pop_back();
+        return last;
+    }
+
+    // Phase 1: the server's context
+
+    static sync_request hello(const sync_port& port, sync_blob cursor) {
+        sync_request request = port.new_request(sync_step::hello);
+        request.hello = {port.fingerprint(), std::move(cursor)};
+        return request;
+    }
+
+    void on_hello(const sync_port& port, const sync_reply& reply) {
+        const auto& roots = reply.hello.roots;
+        const auto is_common = [&](const sync_root& root) { return port.index(root.field); };
+        if (std::none_of(roots.begin(), roots.end(), is_common))
+            throw sync_refusal{sync_outcome::other_state};
+        if (reply.hello.cursor.size() > sync_sizes::max_piece)
+            throw sync_refusal{sync_outcome::malformed};
+        note_gap(reply.outcome);
+        server_dots_->merge(*decode_dots(port, reply.hello.context));
+        context_bytes_ += reply.hello.context.size();
+        if (!reply.hello.cursor.empty()) {
+            // Pages can overlap, so they may take twice as much.
+            if (context_bytes_ / 2 <= port.options().max_context)
+                return send(hello(port, reply.hello.cursor));
+            note_gap(sync_outcome::context_too_large);
+        }
+        sizes_ = port.sizes().common_with(reply.hello.sizes);
+        batch_size_ = sizes_.max_ids() / 2;
+        begin_comparison(port, roots);
+        send_next(port);
+    }
+
+    void begin_comparison(const sync_port& port, const containers::column<sync_root>& roots) {
+        if (roots.size() != port.fields().size()) note(sync_outcome::unknown_fields);
+        const part local_dots = port.bottom();
+        for (const std::uint32_t field : port.fields()) {
+            const auto is_its = [&](const sync_root& root) { return root.field == field; };
+            const sync_root* root = std::find_if(roots.begin(), roots.end(), is_its);
+            if (root == roots.end()) {
+                note(sync_outcome::unknown_fields);
+                continue;
+            }
+            local_dots->merge(*port.context_of(field));
+            if (root->digest != port.index(field)->root().lo)
+                comparison_.start(port, field, seed_, sizes_);
+        }
+        // Cut now, since the comparison can miss what replaces a dot that is cancelled later (Y3).
+        cancelled_ = pages_of(port, *port.cancelled_among(*local_dots->without(*server_dots_)));
+    }
+
+    // Phase 2: entries
+
+    void on_compare(const sync_port& port, const sync_reply& reply) {
+        comparison_.receive(port, reply, sizes_, wanted_);
+        send_next(port);
+    }
+
+    void add_fetch(const sync_port& port, sync_request& request) {
+        auto& body = request.exchange;
+        while (!wanted_.empty() && body.ids.empty()) {
+            std::vector<crdt::entry_id> ids;
+            for (auto at = wanted_.begin(); at != wanted_.end() && ids.size() < batch_size_; ++at)
+                ids.push_back(*at);
+            sync_blob held = port.held(ids)->encode();
+            if (held.size() > sizes_.dot_bytes() && ids.size() > 1) {
+                batch_size_ = ids.size() / 2;
+            } else if (ids.size() == 1 && held.size() > sizes_.max_entry) {
+                skip(ids.front());
+            } else {
+                body.ids = std::move(ids);
+                body.dots = std::move(held);
+                body.separately = fetches_separately_;
+            }
+        }
+    }
+    void skip(crdt::entry_id id) {
+        wanted_.erase(id);
+        note_gap(sync_outcome::entry_too_large);
+    }
+
+    /// What a reply has brought, of the ids that the request has named.
+    struct fetched {
+        id_span ids;
+        part delta;
+    };
+
+    void on_exchange(sync_port& port, const sync_reply& reply, sync_accept accept) {
+        if (reply.outcome > sync_outcome::unknown_values) {
+            is_read_only_ = true;
+            uploads_.clear();
+            cancelled_.clear();
+        } else if (reply.outcome != sync_outcome::ok) {
+            has_gap_ = true;
+        }
+        fetched remote;
+        part news;
+        const bool is_valid = attempt([&] {
+            remote = read_entries(port, reply);
+            news = port.news_in(*remote.delta);
+            checked_ids(*news, sizes_);
+        });
+        if (!is_valid) return;
+        try {
+            if (!news->is_bottom() && !accept(*news)) return end(sync_outcome::rejected);
+        } catch (...) {
+            end(sync_outcome::interrupted);
+            throw;
+        }
+        attempt([&] {
+            port.merge(*news);
+            if (!is_read_only_) queue_uploads(port, remote);
+            advance(reply, remote.ids);
+            send_next(port);
+        });
+    }
+
+    fetched read_entries(const sync_port& port, const sync_reply& reply) {
+        const id_span asked = request_.exchange.ids;
+        const auto& [answered, entries, cancelled] = reply.exchange;
+        const bool is_one_each = entries.size() == answered;
+        if (answered > asked.size() || !(is_one_each || (entries.size() == 1 && answered > 1)))
+            throw sync_refusal{sync_outcome::malformed};
+        fetched result{asked.first(wire::as_size(answered)), port.bottom()};
+        const id_span unanswered = asked.subspan(result.ids.size());
+        std::vector<crdt::entry_id> missing(unanswered.begin(), unanswered.end());
+        for (std::size_t i = 0; i < entries.size(); ++i) {
+            const sync_port::decoded each = port.try_decode(entries[i], reply_bytes_);
+            if (each.outcome <= sync_outcome::unknown_fields) {
+                result.delta->merge(*each.value);
+            } else if (is_one_each) {
+                missing.push_back(asked[i]);
+                note_gap(sync_outcome::unknown_values);
+            } else { // one value that cannot be read must not keep the others away
+                if (fetches_separately_) throw sync_refusal{sync_outcome::malformed};
+                fetches_separately_ = true;
+                return {{}, port.bottom()};
+            }
+        }
+        // A dot is cancelled only together with the entry that it lies under (Y2).
+        result.delta->merge(*decode_dots(port, cancelled)->without(*port.held(missing)));
+        return result;
+    }
+
+    /// Queues what the server lacks of these entries, each with its cancellations (Y2).
+    void queue_uploads(const sync_port& port, const fetched& remote) {
+        const auto lacking = [&](part entries, id_span ids) {
+            entries->merge(*port.cancelled_among(*remote.delta->held(ids)));
+            return entries->without(*remote.delta);
+        };
+        for (id_span ids = remote.ids; !ids.empty();) {
+            entry_cutter::batch batch = entry_cutter(port, sizes_).cut(ids, lacking);
+            note_gap(batch.outcome);
+            if (!batch.entries.empty()) uploads_.push_back(std::move(batch.entries));
+            ids = ids.subspan(std::max<std::size_t>(batch.count, 1));
+        }
+    }
+
+    /// Marks the finished ids, and sizes the next batch by how many the server could answer.
+    void advance(const sync_reply& reply, id_span finished) {
+        const auto& asked = request_.exchange;
+        const std::size_t answered = wire::as_size(reply.exchange.answered);
+        for (const crdt::entry_id id : finished) wanted_.erase(id);
+        if (asked.ids.empty()) {
+            // The comparison finds all live dots, unless a stale copy has answered a part of it.
+            if (reply.exchange.cancelled.bytes != asked.dots.bytes)
+                note(sync_outcome::stale_server);
+        } else if (answered == 0 && asked.ids.size() == 1) {
+            skip(asked.ids.front());
+        } else if (answered < asked.ids.size()) {
+            batch_size_ = std::max<std::size_t>(answered, 1);
+        } else if (reply_bytes_ < sizes_.share(4)) {
+            batch_size_ = (std::min)(4 * batch_size_, sizes_.max_ids());
+        }
+    }
+
+    // Phase 3: cancellations of dots that one side has never seen (Y4)
+
+    void add_cancellations(const sync_port& port, sync_request& request) {
+        if (has_gap_) return;
+        // Only the server's answer makes an unseen dot a cancelled one (Y5).
+        if (const part remote = std::move(server_dots_))
+            unseen_ = pages_of(port, *remote->without(*port.context()));
+        request.exchange.cancelled = pop(cancelled_);
+        request.exchange.dots = pop(unseen_);
+    }
+
+    blobs pages_of(const sync_port& port, const sync_part& dots) {
+        dot_pages all = dot_pages::of(dots, *port.bottom(), sizes_.dot_bytes());
+        note(all.outcome);
+        blobs result;
+        for (dot_pages::page& each : all.pages) result.push_back(std::move(each.dots));
+        return result;
+    }
+
+    std::uint64_t seed_;
+    sync_sizes sizes_; ///< common to both sides
+    sync_request request_;
+    std::vector<std::byte> encoded_; ///< the same; empty before the first
+    std::size_t replies_ = 0;
+    std::size_t reply_bytes_ = 0; ///< of the last one
+    sync_outcome outcome_ = sync_outcome::ok;
+    bool has_ended_ = false;
+    bool has_gap_ = false;
+    bool is_read_only_ = false; ///< the server has refused a write
+
+    part server_dots_; ///< null in phase 3
+    std::uint64_t context_bytes_ = 0;
+
+    sync_comparison comparison_;
+    containers::tree_set<crdt::entry_id> wanted_; ///< differ, and are not fetched yet
+    std::size_t batch_size_ = 0;
+    bool fetches_separately_ = false;
+    blobs uploads_;
+
+    blobs cancelled_; ///< here, and unknown to the server
+    blobs unseen_;    ///< in the server's context, and unknown here
+};
+
+} // namespace joinery::gossip::detail

@@ -1,0 +1,100 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../../containers/function_ref.hpp"
+#include "../../../merkle/index.hpp"
+#include "../../sync_options.hpp"
+#include "messages.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <span>
+#include <utility>
+#include <vector>
+
+namespace joinery::gossip::detail {
+
+using id_span = std::span<const crdt::entry_id>;
+
+/// A value of the document's type: a delta, or only dots. It lets the protocol be no template.
+class sync_part {
+public:
+    using pointer = std::unique_ptr<sync_part>;
+
+    virtual ~sync_part() = default;
+
+    virtual bool is_bottom() const = 0;
+    virtual std::size_t bytes() const = 0;
+    virtual sync_blob encode() const = 0;
+    virtual void merge(const sync_part& other) = 0;
+    /// As crdt::difference, context, fragment, held and split.
+    virtual pointer without(const sync_part& known) const = 0;
+    virtual pointer dots() const = 0;
+    virtual pointer entries(id_span ids) const = 0;
+    virtual pointer held(id_span ids) const = 0;
+    virtual void split(std::size_t room, containers::function_ref<void(pointer)> f) const = 0;
+    /// Calls f(id, bytes of the keys that lead to it) for each entry.
+    virtual void
+    for_each_entry(containers::function_ref<void(crdt::entry_id, std::size_t)> f) const = 0;
+};
+
+using sync_accept = containers::function_ref<bool(const sync_part& news)>;
+
+/// What client and server ask of their document.
+class sync_port {
+public:
+    using part = sync_part::pointer;
+    struct decoded {
+        part value;           ///< without what this program does not know
+        sync_outcome outcome; ///< ok, unknown_fields, unknown_values or malformed
+    };
+
+    virtual ~sync_port() = default;
+
+    virtual const sync_options& options() const = 0;
+    virtual sync_identity identity() const = 0;
+    virtual wire::digest fingerprint() const = 0;
+    virtual const std::vector<std::uint32_t>& fields() const = 0;
+    /// Null for an unknown field.
+    virtual const merkle::keyed_index* index(std::uint32_t field) const = 0;
+
+    virtual part bottom() const = 0;
+    virtual part context() const = 0;
+    virtual part context_of(std::uint32_t field) const = 0;
+    /// Adds the entries that it has looked at to `steps`: some types have to visit all of theirs.
+    virtual part entries(id_span ids, std::size_t& steps) const = 0;
+    virtual part held(id_span ids) const = 0;
+    virtual part cancelled_among(const sync_part& dots) const = 0;
+    virtual part news_in(const sync_part& delta) const = 0;
+    virtual void merge(const sync_part& delta) = 0;
+
+    sync_sizes sizes() const {
+        return sync_sizes{}.common_with({options().max_message, options().max_entry});
+    }
+    sync_request new_request(sync_step step) const {
+        sync_request request;
+        request.identity = identity();
+        request.sizes = sizes();
+        request.step = step;
+        return request;
+    }
+    /// A blob gets the share of limits.max_memory that it has of its message's bytes.
+    decoded try_decode(const sync_blob& blob, std::size_t message_bytes) const {
+        if (blob.empty()) return {bottom(), sync_outcome::ok};
+        wire::limits limits = options().limits;
+        limits.max_memory = limits.max_memory / message_bytes * blob.size();
+        return read(blob.bytes, limits);
+    }
+    /// The same, but refuses what is malformed.
+    decoded decode(const sync_blob& blob, std::size_t message_bytes) const {
+        decoded result = try_decode(blob, message_bytes);
+        if (result.outcome == sync_outcome::malformed) throw sync_refusal{result.outcome};
+        return result;
+    }
+
+private:
+    virtual decoded read(bytes_view bytes, const wire::limits& limits) const = 0;
+};
+
+} // namespace joinery::gossip::detail

@@ -1,0 +1,191 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../../merkle/responder.hpp"
+#include "admission.hpp"
+#include "batches.hpp"
+#include "messages.hpp"
+#include "port.hpp"
+
+#include <algorithm>
+#include <cstddef>
+#include <utility>
+#include <vector>
+
+namespace joinery::gossip::detail {
+
+/// Answers the requests of any number of clients.
+///
+/// State      only caches: the size of the context, and its pages if it has several.
+/// Invariant  the merge comes last, after all that can refuse a request.
+/// Cost       see "Bounds" in docs/internals/sync-protocol.md.
+class sync_server {
+public:
+    std::vector<std::byte> answer(sync_port& port, bytes_view bytes, sync_accept accept) {
+        sync_reply reply;
+        sync_part::pointer news;
+        sync_outcome failure = sync_guarded([&] { news = serve(port, bytes, reply); });
+        if (news && !accept(*news))
+            reply.outcome = sync_outcome::rejected;
+        else if (news)
+            failure = sync_guarded([&] { port.merge(*news); });
+        if (failure != sync_outcome::ok) {
+            reply.outcome = failure;
+            reply.step = sync_step::none;
+        }
+        return encode_sync_message(reply);
+    }
+
+private:
+    /// One request, on its way to a reply.
+    struct call {
+        const sync_port& port;
+        const sync_request& request;
+        std::size_t request_bytes;
+        sync_sizes sizes; ///< common to both sides
+        sync_reply& reply;
+
+        void note(sync_outcome outcome) const {
+            reply.outcome = (std::max)(reply.outcome, outcome);
+        }
+        sync_part::pointer decode(const sync_blob& blob) const {
+            sync_port::decoded result = port.decode(blob, request_bytes);
+            note(result.outcome);
+            return std::move(result.value);
+        }
+    };
+
+    /// Fills the reply, and returns what is to be merged, if anything.
+    sync_part::pointer serve(const sync_port& port, bytes_view bytes, sync_reply& reply) {
+        if (bytes.size() > port.sizes().longest_message())
+            throw sync_refusal{sync_outcome::message_too_large};
+        if (has_sync_checksum<sync_request>(bytes)) reply.request = wire::content_hash64(bytes);
+        const sync_request request = checked_request(bytes, port.identity());
+        const call current{port, request, bytes.size(), port.sizes().common_with(request.sizes),
+                           reply};
+        reply.step = request.step;
+        switch (request.step) {
+            case sync_step::hello: greet(current); return nullptr;
+            case sync_step::compare: compare(current); return nullptr;
+            case sync_step::exchange: fetch(current); return admit(current);
+            case sync_step::none: break;
+        }
+        throw sync_refusal{sync_outcome::malformed};
+    }
+
+    static sync_request checked_request(bytes_view bytes, const sync_identity& local) {
+        sync_request request;
+        const bool is_valid = decode_sync_message(bytes, request);
+        if (request.version != sync_version) throw sync_refusal{sync_outcome::other_version};
+        if (!is_valid) throw sync_refusal{sync_outcome::malformed};
+        if (!local.has_state_of(request.identity)) throw sync_refusal{sync_outcome::other_state};
+        if (local.hash_key != request.identity.hash_key)
+            throw sync_refusal{sync_outcome::other_hash_key};
+        return request;
+    }
+
+    void greet(const call& current) {
+        if (current.request.hello.fingerprint == current.port.fingerprint()) {
+            current.reply.step = sync_step::none;
+            return;
+        }
+        auto& hello = current.reply.hello;
+        hello.sizes = current.port.sizes();
+        for (const std::uint32_t field : current.port.fields())
+            hello.roots.push_back({field, current.port.index(field)->root().lo});
+        dot_pages::page page = next_page(current);
+        hello.context = std::move(page.dots);
+        hello.cursor = std::move(page.cursor);
+        current.note(context_.outcome);
+        if (hello.cursor.empty()) context_ = {};
+    }
+
+    dot_pages::page next_page(const call& current) {
+        const sync_blob& cursor = current.request.hello.cursor;
+        if (cursor.size() > sync_sizes::max_piece) throw sync_refusal{sync_outcome::malformed};
+        const std::size_t room = current.sizes.entry_bytes();
+        const std::pair cache_key{current.port.fingerprint(), room};
+        const auto& pages = context_.pages;
+        if (cache_key == context_key_)
+            for (std::size_t i = 1; i < pages.size(); ++i)
+                if (pages[i - 1].cursor.bytes == cursor.bytes) return pages[i];
+        const sync_part::pointer dots = current.port.context();
+        context_ = dot_pages::of(*dots, *current.decode(cursor), room);
+        // A stale copy of the document may not know the cursor.
+        if (pages.empty()) context_ = dot_pages::of(*dots, *current.port.bottom(), room);
+        context_key_ = cache_key;
+        return pages.empty() ? dot_pages::page{} : pages[0];
+    }
+
+    // One frame adds at most 5/8 of a message: eight times its size, the credit, and the ids.
+    static void compare(const call& current) {
+        const sync_sizes& sizes = current.sizes;
+        constexpr std::uint64_t cookie_secret = 1; // the same in every process
+        const merkle::responder responder(cookie_secret, {.frame_limit = sizes.frame_bytes(),
+                                                          .max_credit = sizes.share(8),
+                                                          .max_found = sizes.max_ids(),
+                                                          .max_steps = 65'536});
+        auto& result = current.reply.compare;
+        std::size_t used = 0;
+        for (const auto& [field, frame] : current.request.frames) {
+            if (used > sizes.share(4) || result.answered == sync_sizes::max_frames) break;
+            const merkle::keyed_index* index = current.port.index(field);
+            if (index == nullptr || frame.size() > sizes.frame_bytes())
+                throw sync_refusal{sync_outcome::malformed};
+            merkle::responder::answer answer = responder.receive(*index, frame.bytes, 0);
+            if (!answer.accepted) throw sync_refusal{sync_outcome::malformed};
+            for (std::vector<std::byte>& each : answer.frames) {
+                used += each.size();
+                result.frames.push_back({field, {std::move(each)}});
+            }
+            for (const merkle::difference& each : answer.found) result.found.push_back(each.id);
+            used += answer.found.size() * sizeof(crdt::entry_id);
+            ++result.answered;
+        }
+    }
+
+    // Answers no id if the first entry or the cancellations are too large.
+    static void fetch(const call& current) {
+        const auto& asked = current.request.exchange;
+        const sync_sizes& sizes = current.sizes;
+        auto& result = current.reply.exchange;
+        result.cancelled = current.port.cancelled_among(*current.decode(asked.dots))->encode();
+
+        const auto unchanged = [](sync_part::pointer entries, id_span) { return entries; };
+        entry_cutter cutter(current.port, sizes);
+        id_span ids = id_span(asked.ids).first((std::min)(asked.ids.size(), sizes.max_ids()));
+        std::size_t used = 0;
+        while (!ids.empty() && cutter.has_budget()) {
+            entry_cutter::batch batch =
+                cutter.cut(asked.separately ? ids.first(1) : ids, unchanged);
+            const bool has_room = used == 0 || used + batch.entries.size() <= sizes.entry_bytes();
+            if (batch.count == 0 || !has_room) break;
+            used += batch.entries.size();
+            result.answered += batch.count;
+            result.entries.push_back(std::move(batch.entries));
+            ids = asked.separately ? ids.subspan(1) : id_span();
+        }
+        const bool is_too_large = asked.ids.size() == 1
+                                      ? used + result.cancelled.size() > sizes.lone_entry_bytes()
+                                      : result.cancelled.size() > sizes.share(4);
+        if (is_too_large) result = {};
+    }
+
+    // A write that is refused leaves the rest of the reply, so the client can still download.
+    sync_part::pointer admit(const call& current) {
+        const sync_part::pointer delta = current.decode(current.request.exchange.delta);
+        const sync_part::pointer cancelled = current.decode(current.request.exchange.cancelled);
+        if (current.reply.outcome == sync_outcome::ok) delta->merge(*cancelled);
+        sync_part::pointer news = current.port.news_in(*delta);
+        if (news->is_bottom()) return nullptr;
+        const sync_outcome outcome = sync_guarded([&] { admission_.check(current.port, *news); });
+        current.note(outcome);
+        return outcome == sync_outcome::ok ? std::move(news) : nullptr;
+    }
+
+    sync_admission admission_;
+    dot_pages context_;
+    std::pair<wire::digest, std::size_t> context_key_; ///< its fingerprint and page size
+};
+
+} // namespace joinery::gossip::detail

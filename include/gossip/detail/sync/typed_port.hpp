@@ -1,0 +1,171 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../state/cancellations.hpp"
+#include "../state/delta_reader.hpp"
+#include "../state/indexed_state.hpp"
+#include "port.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <exception>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace joinery::gossip::detail {
+
+template <class State>
+class typed_sync_part final : public sync_part {
+public:
+    /// `path` is where the ids of the document's entries begin.
+    static pointer make(State&& value, crdt::entry_id path) {
+        return pointer(new typed_sync_part(std::move(value), path));
+    }
+    static const State& value_of(const sync_part& part) {
+        return static_cast<const typed_sync_part&>(part).value_;
+    }
+
+    bool is_bottom() const override { return value_ == State{}; }
+    std::size_t bytes() const override { return wire::encoded_size(value_); }
+    sync_blob encode() const override {
+        return is_bottom() ? sync_blob{} : sync_blob{wire::encode_nested(value_)};
+    }
+    void merge(const sync_part& other) override { crdt::merge(value_, value_of(other)); }
+    pointer without(const sync_part& known) const override {
+        return make(crdt::difference(value_, value_of(known)), path_);
+    }
+    pointer dots() const override { return make(crdt::context(value_), path_); }
+    pointer entries(id_span ids) const override {
+        return make(crdt::fragment(value_, crdt::id_set({ids.begin(), ids.end()}), path_), path_);
+    }
+    pointer held(id_span ids) const override {
+        return make(crdt::held(value_, crdt::id_set({ids.begin(), ids.end()}), path_), path_);
+    }
+    void split(std::size_t room, function_ref<void(pointer)> f) const override {
+        crdt::split(value_, room, [&](State piece) { f(make(std::move(piece), path_)); });
+    }
+    void for_each_entry(function_ref<void(crdt::entry_id, std::size_t)> f) const override {
+        crdt::for_each_entry(value_, key_measurer{f}, path_);
+    }
+
+private:
+    struct key_measurer {
+        function_ref<void(crdt::entry_id, std::size_t)> f;
+        crdt::detail::key_trail keys = {};
+        containers::column<std::byte> written = {};
+
+        crdt::detail::key_trail* trail() { return &keys; }
+        void operator()(crdt::entry_id id, const wire::digest&) {
+            written.clear();
+            if (keys.innermost != nullptr) keys.innermost->write(written);
+            f(id, written.size());
+        }
+    };
+
+    typed_sync_part(State&& value, crdt::entry_id path) : value_(std::move(value)), path_(path) {}
+
+    State value_;
+    crdt::entry_id path_;
+};
+
+struct accept_all {
+    bool operator()(const auto&) const { return true; }
+};
+
+/// A user's accept function as a sync_accept.
+template <class State, class Accept>
+auto untyped(Accept& accept) {
+    return [&accept](const sync_part& news) -> bool {
+        return accept(typed_sync_part<State>::value_of(news));
+    };
+}
+
+/// The state of a document: all that needs its type.
+template <class State>
+class typed_sync_port final : public sync_port {
+public:
+    typed_sync_port(State stored, const sync_options& options)
+        : typed_sync_port(wire::keyed_hasher(bytes_of(options.hash_key)), options) {
+        local.can_repair(); // keeps the index from being suspended
+        local.assign(std::move(stored));
+    }
+
+    indexed_state<State> local;
+
+    State update(crdt::replica_id self, function_ref<State(State&)> f, std::exception_ptr& thrown) {
+        const auto nothing_more = [](State&, State&) {};
+        return local.update(self, false, f, nothing_more, thrown).delta;
+    }
+
+    const sync_options& options() const override { return options_; }
+    sync_identity identity() const override {
+        sync_identity result{.hash_key = hash_key_};
+        if constexpr (wire::named_schema<State>) result.name = name_hash(State::schema_name);
+        if constexpr (requires { State::accepted_schema_name; })
+            result.accepted_name = name_hash(State::accepted_schema_name);
+        return result;
+    }
+    wire::digest fingerprint() const override { return local.root() + local.context_digest(); }
+    const std::vector<std::uint32_t>& fields() const override { return local.fields(); }
+    const merkle::keyed_index* index(std::uint32_t field) const override {
+        return local.index(field);
+    }
+
+    part bottom() const override { return wrap(State{}); }
+    part context() const override { return wrap(crdt::context(local.state())); }
+    part context_of(std::uint32_t field) const override { return wrap(local.context_of(field)); }
+    part entries(id_span ids, std::size_t& steps) const override {
+        const auto located = local.locate(ids);
+        part found = wrap(crdt::fragment(local.state(), located.ids(), local.path()));
+        steps += located.looks();
+        return found;
+    }
+    part held(id_span ids) const override {
+        return wrap(crdt::held(local.state(), local.locate(ids).ids(), local.path()));
+    }
+    part cancelled_among(const sync_part& dots) const override {
+        if (dots.is_bottom()) return bottom();
+        return wrap(detail::cancellations_among(local.state(), typed::value_of(dots)));
+    }
+    part news_in(const sync_part& delta) const override {
+        return wrap(crdt::difference(typed::value_of(delta), local.state()));
+    }
+    void merge(const sync_part& delta) override {
+        crdt::report found;
+        local.merge(typed::value_of(delta), found);
+    }
+
+private:
+    using typed = typed_sync_part<State>;
+
+    typed_sync_port(const wire::keyed_hasher& hasher, sync_options options)
+        : local(hasher),
+          options_(std::move(options)),
+          hash_key_(static_cast<std::uint32_t>(hasher.id())) {}
+
+    // The ids of a struct's fields cover their types. For any other state, its name has to.
+    static std::uint32_t name_hash(std::string_view name) {
+        return name == "struct" ? 0 : wire::detail::kind_named<State>(name);
+    }
+
+    part wrap(State&& value) const { return typed::make(std::move(value), local.path()); }
+
+    decoded read(bytes_view bytes, const wire::limits& limits) const override {
+        using result = typename delta_reader<State>::outcome;
+        State value{};
+        std::uint64_t skipped = 0;
+        const result outcome =
+            delta_reader<State>().read(bytes, limits, value, skipped, [](const std::string&) {});
+        if (outcome == result::malformed) return {bottom(), sync_outcome::malformed};
+        part known = wrap(std::move(value));
+        if (outcome == result::in_part) return {std::move(known), sync_outcome::unknown_values};
+        return {std::move(known), skipped == 0 ? sync_outcome::ok : sync_outcome::unknown_fields};
+    }
+
+    sync_options options_;
+    std::uint32_t hash_key_;
+};
+
+} // namespace joinery::gossip::detail

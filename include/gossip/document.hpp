@@ -1,0 +1,111 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "changes.hpp"
+#include "detail/sync/server.hpp"
+#include "detail/sync/typed_port.hpp"
+#include "detail/watch/polled_watch.hpp"
+#include "sync_options.hpp"
+#include "sync_status.hpp"
+
+#include <concepts>
+#include <cstddef>
+#include <exception>
+#include <span>
+#include <utility>
+#include <vector>
+
+namespace joinery::gossip {
+
+/// A CRDT, or a struct of CRDTs, that can be synced. A server passes each request to answer(); a
+/// client runs a sync_session. One thread uses it at a time, also for const members.
+///
+/// State      the value and a Merkle index of its entries; nothing about any client.
+/// Invariant  a request that is refused changes nothing.
+/// Cost       an update O(|δ| log n); building the index O(n log n), when it is first needed.
+/// Source     docs/internals/sync-protocol.md.
+template <crdt::replicated State>
+class document {
+public:
+    document() : document(State{}) {}
+    explicit document(State stored, const sync_options& options = {})
+        : port_(std::move(stored), options) {}
+
+    const State& state() const { return port_.local.state(); }
+    /// Equal for equal states under one hash key, on every platform and in every release.
+    wire::digest fingerprint() const { return port_.fingerprint(); }
+
+    /// Either f(State&, replica_id), which makes one mutator call and returns its delta; or
+    /// f(changes<State>&), for several. Returns the delta. What f has changed before it throws
+    /// stands. After crdt::counter_exhausted, go on under a new id.
+    template <class F>
+    State update(crdt::replica_id self, F f) {
+        std::exception_ptr thrown;
+        const auto mutate = [&](State& state) {
+            const auto no_other_id = []() -> crdt::replica_id { throw crdt::counter_exhausted(); };
+            detail::recording recorded;
+            return detail::run_update(f, state, self, no_other_id, thrown, recorded);
+        };
+        State delta = port_.update(self, mutate, thrown);
+        call_watches();
+        if (thrown) std::rethrow_exception(thrown);
+        return delta;
+    }
+    /// The same on one field; its delta is lifted to one of the state.
+    template <class Field, class F>
+    State update(crdt::replica_id self, Field State::*field, F f) {
+        return update(self, detail::on_field(field, f));
+    }
+    /// Joins a state or a delta that you trust, without any limit; true if the state grew.
+    bool merge(const State& other) {
+        crdt::report found;
+        const bool grew = port_.local.merge(other, found).grew;
+        call_watches();
+        return grew;
+    }
+
+    /// Calls f(key_change) for each change of a set or a map while the handle lives, as
+    /// engine::watch does. The call that has made the change runs f, and passes on what f throws.
+    template <class Select, class F>
+    watch_handle watch(Select field, F f, const watch_options& options = {}) {
+        watch_handle handle = detail::polled_watch<State, Select>::start(
+            port_.local.watches, state(), std::move(field), std::move(f), options);
+        call_watches();
+        return handle;
+    }
+
+    /// The reply to any bytes. If they would change the state, accept(news) is called first, once,
+    /// with a delta of what is new. It may store that, and returns whether to merge it. If it
+    /// throws, nothing is merged. Precondition: it does not change this document.
+    template <std::predicate<const State&> Accept = detail::accept_all>
+    std::vector<std::byte> answer(std::span<const std::byte> request, Accept&& accept = {}) {
+        auto reply = server_.answer(port_, request, detail::untyped<State>(accept));
+        call_watches();
+        return reply;
+    }
+
+    /// A request that carries the delta of an update, for the answer() of any peer at any time.
+    std::vector<std::byte> message(const State& delta) const {
+        detail::sync_request request = port_.new_request(detail::sync_step::exchange);
+        request.exchange.delta = {wire::encode_nested(delta)};
+        return detail::encode_sync_message(request);
+    }
+
+private:
+    template <crdt::replicated>
+    friend class sync_session;
+
+    void call_watches() { port_.local.watches.poll(state()); }
+
+    detail::typed_sync_port<State> port_;
+    detail::sync_server server_;
+};
+
+/// What a reply of document::answer says of its request: `done` if all of it was accepted.
+inline sync_status reply_status(std::span<const std::byte> reply) {
+    detail::sync_reply decoded;
+    if (!detail::decode_sync_message(reply, decoded)) return sync_status::failed;
+    return detail::meaning_of(decoded.outcome).status;
+}
+
+} // namespace joinery::gossip

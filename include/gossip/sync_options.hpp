@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../wire/limits.hpp"
+
+#include <cstddef>
+#include <string>
+
+namespace joinery::gossip {
+
+/// The settings of a document. Of max_message and max_entry, a session uses the smaller value of
+/// both sides.
+struct sync_options {
+    /// Keys the hashes of entries, and must be the same on both sides. Every client has it, so it
+    /// authenticates nobody: never use the secret of a cluster.
+    std::string hash_key = {};
+    /// Bytes of a message; a value outside 8 KiB to 16 MiB is clamped. Only a single large entry
+    /// makes a message longer, and one of over max_message + max_entry is refused unread.
+    std::size_t max_message = std::size_t{128} << 10U;
+    /// Encoded bytes of one entry, such as a key with all its concurrent values; at most 1 GiB.
+    std::size_t max_entry = std::size_t{256} << 10U;
+    /// Encoded bytes up to which peers may grow the causal contexts of all fields together.
+    std::size_t max_context = std::size_t{8} << 20U;
+    /// A session fails after so many replies, so that no server can keep it going for ever.
+    std::size_t max_replies = 100'000;
+    /// For decoding. All values of one message share max_memory.
+    wire::limits limits = {.max_memory = std::size_t{64} << 20U};
+};
+
+} // namespace joinery::gossip

@@ -1,0 +1,23 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../wire/name_of.hpp"
+
+#include <cstdint>
+
+namespace joinery::gossip {
+
+using wire::name_of;
+
+/// How a sync has ended. Whatever the status, what was merged stays and is consistent.
+enum class sync_status : std::uint8_t {
+    running,
+    done,      ///< each side has the changes that the other had at the start
+    partial,   ///< the same, except for fields or values that one side's program does not know
+    too_large, ///< something exceeds a limit of sync_options, and was left out
+    rejected,  ///< an accept function has returned false
+    mismatch,  ///< the peer has another state, hash key or protocol version
+    failed,    ///< a message was damaged, or the server misbehaved: begin a new session
+};
+
+} // namespace joinery::gossip

@@ -1,0 +1,255 @@
+// SPDX-License-Identifier: Apache-2.0
+// Large entries, large contexts, and peers that misbehave.
+#include "../support/sync_pair.hpp"
+
+#include <doctest/doctest.h>
+
+#include <chrono>
+#include <stdexcept>
+
+namespace sync_limits_test {
+
+using namespace sync_pair;
+namespace detail = gossip::detail;
+
+const gossip::sync_options tight{.max_message = 8192, .max_entry = 20'000};
+
+template <class Message>
+Message decoded(const bytes& encoded) {
+    Message message;
+    REQUIRE(detail::decode_sync_message(encoded, message));
+    return message;
+}
+template <class Message>
+bytes altered(const bytes& encoded, auto change) {
+    auto message = decoded<Message>(encoded);
+    change(message);
+    return detail::encode_sync_message(message);
+}
+
+/// Leaves only a cancelled dot under each of many ids.
+void add_writers(document& to, std::uint64_t first, std::uint64_t count) {
+    for (std::uint64_t i = first; i < first + count; ++i) {
+        tag(to, {wire::mix(i)}, -1);
+        untag(to, {wire::mix(i)}, -1);
+    }
+}
+
+TEST_CASE("messages keep to the smaller max_message of both sides (rule Y7)") {
+    for (const bool is_client_tight : {false, true}) {
+        document client({}, is_client_tight ? tight : gossip::sync_options{});
+        document server({}, is_client_tight ? gossip::sync_options{} : tight);
+        diverge(client, server, 500, 500);
+        add_writers(client, 10'000, 1500);
+        add_writers(server, 20'000, 1500);
+        const result all = sync_with(client, server);
+        CHECK(all.status == sync_status::done);
+        CHECK(all.longest <= 8192);
+        CHECK(client.state() == server.state());
+    }
+}
+
+TEST_CASE("pages of a context lose no dot while its ranges grow and join (rule Y12)") {
+    document source, client({}, tight), server;
+    std::vector<notebook> gaps;
+    for (int i = 0; i < 8000; ++i) {
+        tag(source, laptop, 0);
+        const notebook removal = untag(source, laptop, 0);
+        if (i % 2 == 0)
+            server.merge(removal);
+        else
+            gaps.push_back(removal);
+    }
+    const notebook at_start = server.state();
+    std::size_t filled = 0;
+    const result busy = sync_through(client, [&](const bytes& request) {
+        for (int i = 0; i < 100 && filled < gaps.size(); ++i) server.merge(gaps[filled++]);
+        add_writers(server, filled, 3);
+        return server.answer(request);
+    });
+    CHECK(busy.status == sync_status::done);
+    CHECK(crdt::leq(at_start, client.state()));
+}
+
+TEST_CASE("an entry may exceed a message, and one above max_entry holds up no other") {
+    document client({}, tight), server({}, tight);
+    diverge(client, server, 50, 20);
+    put(client, phone, "large upload", std::string(19'000, 'x'));
+    put(server, laptop, "large download", std::string(19'000, 'x'));
+    CHECK(sync_with(client, server).status == sync_status::done);
+    CHECK(client.state() == server.state());
+
+    for (document* writer : {&client, &server}) {
+        const document& reader = writer == &client ? server : client;
+        const crdt::replica_id self = writer == &client ? phone : laptop;
+        put(*writer, self, "note 0", std::string(21'000, 'x'));
+        for (int i = 0; i < 50; ++i) tag(*writer, self, i);
+        const result skipped = sync_with(client, server);
+        CHECK(skipped.status == sync_status::too_large);
+        CHECK(skipped.reason == "an entry exceeds max_entry");
+        CHECK(reader.state().notes.contains("note 0"));
+        CHECK(client.state().tags == server.state().tags);
+
+        put(*writer, self, "note 0", "short again");
+        CHECK(sync_with(client, server).status == sync_status::done);
+        CHECK(client.state() == server.state());
+    }
+}
+
+/// The server refuses the whole state of the writer, and others can still sync.
+void check_refused(const document& writer, document& server) {
+    const notebook before = server.state();
+    const bytes reply = server.answer(writer.message(writer.state()), [](const notebook&) {
+        FAIL_CHECK("accept would store what is refused");
+        return true;
+    });
+    CHECK(gossip::reply_status(reply) == sync_status::too_large);
+    CHECK(server.state() == before);
+    document other;
+    tag(other, {99}, 99);
+    CHECK(sync_with(other, server).status == sync_status::done);
+}
+
+TEST_CASE("a write that would keep others from syncing is refused whole (rule Y12)") {
+    gossip::sync_options options = tight;
+    options.max_context = 10'000;
+    document writer, server({}, options);
+    tag(writer, phone, 1);
+    SUBCASE("a long request") {
+        for (int i = 0; i < 40; ++i) put(writer, phone, std::to_string(i), std::string(999, 'x'));
+    }
+    SUBCASE("concurrent values that add up") {
+        put(server, laptop, "key", std::string(15'000, 'x'));
+        put(writer, phone, "key", std::string(15'000, 'y'));
+    }
+    SUBCASE("writers that add up") {
+        document earlier;
+        add_writers(earlier, 1000, 500);
+        REQUIRE(sync_with(earlier, server).status == sync_status::done);
+        add_writers(writer, 2000, 500);
+    }
+    SUBCASE("a key that no page of the context can hold") {
+        file_under(writer, phone, std::string(2000, 'k'), 1);
+    }
+    SUBCASE("a key that the index would keep a thousand times") {
+        for (int i = 0; i < 1000; ++i) file_under(writer, phone, std::string(900, 'k'), i);
+    }
+    check_refused(writer, server);
+}
+
+TEST_CASE("a client gets the entries of a server whose context is too large for it") {
+    document client({}, {.max_message = 8192, .max_context = 2000}), server;
+    add_writers(server, 1000, 2000);
+    tag(server, laptop, 1);
+    CHECK(sync_with(client, server).reason == "the causal context exceeds max_context");
+    CHECK(client.state().tags.contains(1));
+}
+
+TEST_CASE("a message with any damaged or missing byte changes nothing") {
+    document client, server;
+    const bytes request = client.message(put(client, phone, "key", "value"));
+    for (std::size_t at = 0; at < request.size(); ++at) {
+        bytes damaged = request;
+        damaged[at] ^= std::byte{1};
+        CHECK(gossip::reply_status(server.answer(damaged)) == sync_status::failed);
+        damaged.resize(at);
+        CHECK(gossip::reply_status(server.answer(damaged)) == sync_status::failed);
+    }
+    const auto spoil_last_blob = [](auto& message) { message.exchange.dots = {bytes(9)}; };
+    server.answer(altered<detail::sync_request>(request, spoil_last_blob));
+    CHECK(server.state() == notebook{});
+
+    const auto echo = [](const bytes& sent) { return sent; };
+    CHECK(sync_through(client, echo).status == sync_status::failed);
+    const auto mangle = [&](const bytes&) { return server.answer(bytes(50)); };
+    CHECK(sync_through(client, mangle).round_trips == 1);
+}
+
+TEST_CASE("one budget covers all frames and all ids of a request") {
+    document client({}, tight), server({}, tight);
+    for (int i = 0; i < 3000; ++i) put(server, laptop, std::to_string(i), std::string(100, 'x'));
+    int trips = 0;
+    sync_through(client, [&](const bytes& request) {
+        if (++trips > 10) return bytes();
+        const bytes greedy = altered<detail::sync_request>(request, [](auto& message) {
+            message.sizes = {};
+            const auto frames = message.frames;
+            const auto ids = message.exchange.ids;
+            for (int i = 0; i < 40; ++i) message.frames.append(frames.begin(), frames.end());
+            for (int i = 0; i < 10; ++i)
+                message.exchange.ids.insert(message.exchange.ids.end(), ids.begin(), ids.end());
+            message.exchange.separately = true;
+        });
+        const bytes reply = server.answer(greedy);
+        CHECK(gossip::reply_status(reply) == sync_status::done);
+        CHECK(reply.size() <= 8192);
+        return server.answer(request);
+    });
+}
+
+TEST_CASE("a server cannot keep a session going for ever") {
+    document client({}, {.max_replies = 50}), server;
+    diverge(client, server, 20, 5);
+    const auto stall = [&](auto change) {
+        return sync_through(client, [&](const bytes& request) {
+            return altered<detail::sync_reply>(server.answer(request), change);
+        });
+    };
+    const std::string reason = "the session has not ended within max_replies";
+    CHECK(stall([](auto& reply) { ++reply.request; }).reason == reason);
+    CHECK(stall([](auto& reply) { reply.compare.frames.clear(); }).reason == reason);
+    CHECK(stall([](auto& reply) { reply.hello.cursor = {bytes(1)}; }).reason == reason);
+}
+
+TEST_CASE("a reply cannot make the client visit billions of ranges") {
+    namespace frames = joinery::merkle::detail;
+    document client({}, {.max_replies = 2}), server;
+    for (int i = 0; i < 100; ++i) tag(server, laptop, i);
+    frames::open_block wish;
+    wish.kind = frames::block::want_lists;
+    wish.level = 16;
+    wish.add({0, 65'536});
+    for (const int blocks : {15, 40'000}) {
+        const auto repeat_wish = [&](detail::sync_reply& reply) {
+            if (reply.compare.frames.empty()) return;
+            detail::sync_frame each = reply.compare.frames[0];
+            wire::writer w;
+            w.raw(each.frame.bytes);
+            for (int i = 0; i < blocks; ++i) wish.write(w);
+            each.frame.bytes = w.take();
+            for (int i = 0; i < 40'000 / blocks * 9 / 10 + 1; ++i)
+                reply.compare.frames.push_back(each);
+        };
+        const auto start = std::chrono::steady_clock::now();
+        const result hostile = sync_through(client, [&](const bytes& request) {
+            return altered<detail::sync_reply>(server.answer(request), repeat_wish);
+        });
+        CHECK(hostile.status == sync_status::failed);
+        CHECK(std::chrono::steady_clock::now() - start < std::chrono::seconds(10));
+    }
+}
+
+/// A lattice of a user's, whose decoder throws.
+struct percentage {
+    std::uint64_t value = 0;
+
+    bool merge(const percentage& other) {
+        return std::exchange(value, std::max(value, other.value)) < other.value;
+    }
+    void write(wire::writer& w) const { w.varint(value); }
+    void read(wire::reader& r) {
+        value = r.varint();
+        if (value > 100) throw std::out_of_range("no percentage");
+    }
+    bool operator==(const percentage&) const = default;
+};
+
+TEST_CASE("what a user's decoder throws at received bytes is a failed sync") {
+    gossip::document<percentage> low({10}), high({90}), wrong({200});
+    CHECK(sync_with(low, high).status == sync_status::done);
+    CHECK(sync_with(wrong, low).status == sync_status::failed);
+    CHECK(sync_with(low, wrong).status == sync_status::failed);
+    CHECK(low.state().value == 90);
+}
+
+} // namespace sync_limits_test
