@@ -1,13 +1,36 @@
 # SPDX-License-Identifier: Apache-2.0
 
+# joinery_forward_headers(<folder>): writes <folder>/joinery/..., each of which includes its header.
+# Copies would defeat #pragma once in a program that also uses the short paths.
+function(joinery_forward_headers folder)
+  set(root "${PROJECT_SOURCE_DIR}/include")
+  file(GLOB_RECURSE headers RELATIVE "${root}" "${root}/*.hpp" "${root}/*.ipp" "${root}/*.h")
+  list(FILTER headers EXCLUDE REGEX "^joinery/")
+  foreach(header IN LISTS headers)
+    file(CONFIGURE OUTPUT "${folder}/joinery/${header}" CONTENT "#include \"@root@/@header@\"\n")
+  endforeach()
+endfunction()
+
 # Users include <joinery/crdt/or_set.hpp>. The short <crdt/or_set.hpp> is searched after all other
 # folders, so that an application's own stream.hpp comes first. Joinery's own build searches the
 # short paths first, as warnings are silent in folders that are searched last, and for others in all.
 set(joinery_root "${PROJECT_BINARY_DIR}/include")
 file(MAKE_DIRECTORY "${joinery_root}")
-file(CREATE_LINK "${PROJECT_SOURCE_DIR}/include" "${joinery_root}/joinery" SYMBOLIC)
+# On Windows, Git checks symbolic links out as text files, and to make one needs a privilege.
+set(joinery_link_error "the checkout has no links")
+if(IS_DIRECTORY "${PROJECT_SOURCE_DIR}/include/joinery/crdt")
+  file(CREATE_LINK "${PROJECT_SOURCE_DIR}/include" "${joinery_root}/joinery" SYMBOLIC
+    RESULT joinery_link_error)
+endif()
+if(joinery_link_error)
+  set(joinery_root "${PROJECT_BINARY_DIR}/forwarding")
+  joinery_forward_headers("${joinery_root}")
+endif()
 if(PROJECT_IS_TOP_LEVEL)
   set(joinery_folders "${PROJECT_SOURCE_DIR}/include")
+  if(joinery_link_error)
+    list(PREPEND joinery_folders "${joinery_root}")
+  endif()
   set(joinery_last "")
   set(joinery_system "")
 else()

@@ -2,7 +2,7 @@
 cmake_minimum_required(VERSION 3.25)
 # Configures, builds and runs the consumer in BUILD, which has Joinery in the way WAY.
 file(REMOVE_RECURSE "${BUILD}")
-if(WAY STREQUAL "fetch")
+if(WAY MATCHES "fetch|without_links")
   # What a clone of a release has.
   set(repository "${BUILD}/repository")
   file(COPY "${SOURCE}/CMakeLists.txt" "${SOURCE}/LICENSE" "${SOURCE}/cmake" "${SOURCE}/include"
@@ -12,6 +12,24 @@ if(WAY STREQUAL "fetch")
   execute_process(COMMAND ${git} init -q -b main COMMAND_ERROR_IS_FATAL ANY)
   execute_process(COMMAND ${git} add . COMMAND_ERROR_IS_FATAL ANY)
   execute_process(COMMAND ${git} commit -q -m release COMMAND_ERROR_IS_FATAL ANY)
+endif()
+if(WAY STREQUAL "without_links")
+  # As Git checks out on Windows. Joinery is built as the main project first, then as a part.
+  set(SOURCE "${BUILD}/checkout")
+  set(WAY add_subdirectory)
+  execute_process(COMMAND git clone -q -c core.symlinks=false "${repository}" "${SOURCE}"
+    COMMAND_ERROR_IS_FATAL ANY)
+  file(COPY "${CMAKE_CURRENT_LIST_DIR}/../../examples/00_cart.cpp" DESTINATION "${SOURCE}/examples")
+  file(WRITE "${SOURCE}/examples/CMakeLists.txt"
+    "add_executable(cart 00_cart.cpp)\ntarget_link_libraries(cart joinery::crdt)\n")
+  execute_process(COMMAND "${CMAKE_COMMAND}" -S "${SOURCE}" -B "${BUILD}/main" -G "${GENERATOR}"
+    "-DCMAKE_CXX_COMPILER=${COMPILER}" -DJOINERY_TESTS=OFF -DJOINERY_EXAMPLES=ON
+    COMMAND_ERROR_IS_FATAL ANY)
+  execute_process(COMMAND "${CMAKE_COMMAND}" --build "${BUILD}/main" --target cart
+    COMMAND_ERROR_IS_FATAL ANY)
+  if(IS_SYMLINK "${BUILD}/main/include/joinery")
+    message(FATAL_ERROR "The build has made a link, for which Windows asks for a privilege")
+  endif()
 endif()
 execute_process(COMMAND "${CMAKE_COMMAND}" -S "${CMAKE_CURRENT_LIST_DIR}/consumer" -B "${BUILD}"
   -G "${GENERATOR}" "-DCMAKE_CXX_COMPILER=${COMPILER}" "-DWAY=${WAY}" "-Djoinery_ROOT=${PREFIX}"
