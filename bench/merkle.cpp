@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "anchors.hpp"
 #include "measure.hpp"
+#include "merkle/sync.hpp"
 #include "rows.hpp"
 
 #include <merkle/chunks.hpp>
@@ -408,6 +409,7 @@ int main(int count, char** words) {
         disjoint_row(rows, how);
         timed_rows(rows, how, sides);
     }
+    for (const int size : {100'000, 1'000'000}) bench::two_party::add_rows(rows, size);
     field_lines();
     return rows.finish();
 }

@@ -64,6 +64,25 @@ MERKLE: Tables = {
     ],
 }
 
+
+def sync(scene: str, traffic: str = "bytes", decimals: int = 0) -> Line:
+    line: list[str | Figure] = []
+    for row in each("sync of {}, " + scene, (100_000, 1_000_000)):
+        line += fixed(0, f"{row}: round trips") + fixed(decimals, f"{row}: {traffic}")
+        line.append(f"{row}: CPU")
+    return line
+
+
+SYNC: Tables = {
+    "already equal": sync("equal"),
+    "5 changes on each side": sync("5 changes"),
+    "5 changes after": sync("5 after a history"),
+    "500 changes on each side": sync("500 changes"),
+    "a first download": sync("download", "bytes over the state's", 1),
+    "a first upload": sync("upload", "bytes over the state's", 1),
+    "compiling a small program that syncs": each("a sync over two engines, {}", ("-O0", "-O2")),
+}
+
 ON_TEN = "sockets, 10 nodes: {}, JSON"
 ON_FIFTY = "sockets, 50 nodes: {} over the better peer's, JSON"
 BESIDE_GOSSIP = {
@@ -355,7 +374,7 @@ README: Tables = {
 
 PAGES = {
     "docs/performance.md": {
-        **(MERKLE | GOSSIP | CRDTS | COMPILING),
+        **(MERKLE | SYNC | GOSSIP | CRDTS | COMPILING),
         **(CHECKPOINTER | KEYED_STATE | CONSUMER),
         **(JOBS | REPLICAS | SHARDS | OTHER_EXTRAS),
     },
