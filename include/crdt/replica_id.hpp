@@ -63,11 +63,12 @@ std::basic_ostream<char, Traits>& operator<<(std::basic_ostream<char, Traits>& o
     return out << to_string(id).c_str();
 }
 
-/// What a replica keeps durable beside its state, so that no dot is minted twice.
+/// What a replica keeps durable so that no dot is minted twice. It must lie outside all backups:
+/// restored together with the state, it hides that writes were forgotten.
 ///
-/// State      incarnation; whether it stopped cleanly, its state saved; the last dot it minted.
-/// Invariant  written with clean == false before the first dot, with clean == true only after the
-///            state itself is durable.
+/// State      incarnation; whether it stopped cleanly; the last dot it minted, or a count of saves.
+/// Invariant  written with clean == false before the first dot. With clean == true, a stored state
+///            that has reached last_dot has all dots that others may have seen.
 struct lease {
     static constexpr std::string_view schema_name = "lease";
 
