@@ -28,6 +28,7 @@ function(test_program name)
   add_executable(${name} ${ARGN} $<TARGET_OBJECTS:main>)
   set_target_properties(${name} PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0)
   target_compile_definitions(${name} PRIVATE JOINERY_CASES_DIVISOR=100)
+  target_link_options(${name} PRIVATE ${test_link_options})
   run(${name} ${emulator} $<TARGET_FILE:${name}>)
 endfunction()
 
@@ -48,7 +49,7 @@ endforeach()
 
 list(JOIN flags " " CMAKE_CXX_FLAGS)
 enable_language(CXX)
-add_compile_options($<$<COMPILE_LANGUAGE:CXX>:-std=c++20> -O0)
+add_compile_options($<$<COMPILE_LANGUAGE:CXX>:-std=c++20> ${optimisation})
 
 # Links to the libraries alone, since this machine's system headers lie beside them.
 set(libraries "${CMAKE_BINARY_DIR}/libraries")
@@ -68,7 +69,8 @@ if(WIN32) # the names of one such unit overflow the assembler's string table
   set_target_properties(golden PROPERTIES UNITY_BUILD OFF)
 endif()
 add_library(golden_cases OBJECT
-  "${root}/tests/golden/golden_test.cpp" "${root}/tests/golden/attack_test.cpp")
+  "${root}/tests/golden/golden_test.cpp" "${root}/tests/golden/attack_test.cpp"
+  "${root}/tests/golden/sync_test.cpp")
 target_compile_definitions(golden_cases PRIVATE JOINERY_CASES_DIVISOR=100)
 target_link_libraries(golden PRIVATE golden_cases)
 
@@ -79,6 +81,19 @@ if(core IN_LIST parts)
     add_executable(${name} "${root}/examples/${name}.cpp")
     run(${name} ${emulator} $<TARGET_FILE:${name}>)
   endforeach()
+endif()
+
+if(sync_client IN_LIST parts)
+  add_executable(sync_client sync_client.cpp)
+  set_target_properties(sync_client PROPERTIES SUFFIX .mjs)
+  target_link_options(sync_client PRIVATE --no-entry -sEXPORTED_RUNTIME_METHODS=HEAPU8)
+  set(example "${root}/examples/27_offline_list")
+  add_custom_command(OUTPUT native_list DEPFILE native_list.d VERBATIM
+    COMMAND g++ -std=c++20 -pthread "-I${root}/include" -isystem "${root}/build/sources/cpp-httplib"
+      -MD -MF native_list.d "${example}.cpp" -o native_list)
+  add_custom_target(native ALL DEPENDS native_list)
+  run(sync_client python3 -B "${example}.py" "${CMAKE_BINARY_DIR}/native_list"
+    ${emulator} "${CMAKE_CURRENT_SOURCE_DIR}/sync_client.mjs" $<TARGET_FILE:sync_client>)
 endif()
 
 if(posix IN_LIST parts)

@@ -2,6 +2,7 @@
 # For each PLATFORM: its compilers and flags, the command that runs its programs (`emulator`), the
 # programs that must be installed (`needs`), and which tests it has beyond the golden vectors.
 set(CMAKE_SYSTEM_NAME Linux)
+set(optimisation -O0)
 if(PLATFORM STREQUAL "32-bit")
   set(CMAKE_CXX_COMPILER g++)
   set(flags -m32 -idirafter /usr/include/x86_64-linux-gnu) # the kernel's headers serve both widths
@@ -41,6 +42,17 @@ elseif(PLATFORM STREQUAL "windows")
     "WINEDLLOVERRIDES=mscoree,mshtml,winemenubuilder.exe=" wine)
   set(needs wine)
   set(parts core)
+elseif(PLATFORM STREQUAL "wasm")
+  set(CMAKE_SYSTEM_NAME Generic)
+  set(emscripten "${CMAKE_CURRENT_LIST_DIR}/emscripten")
+  set(CMAKE_CXX_COMPILER "${emscripten}" em++)
+  set(flags -fwasm-exceptions)
+  set(optimisation -O1)
+  add_link_options(-O1 -sALLOW_MEMORY_GROWTH)
+  # Only for doctest's programs, so that the others show what an app needs.
+  set(test_link_options -sNODERAWFS -sSTACK_SIZE=8MB)
+  set(emulator "${emscripten}" node)
+  set(parts core sync_client)
 else()
-  message(FATAL_ERROR "PLATFORM is none of 32-bit, libc++, s390x, arm64, musl and windows")
+  message(FATAL_ERROR "PLATFORM is none of 32-bit, libc++, s390x, arm64, musl, windows and wasm")
 endif()
