@@ -31,6 +31,7 @@ public:
     static constexpr std::string_view schema_name = "tree";
     using schema_parameters = std::tuple<Node>;
     static constexpr bool widens = true;
+    using locates = tree;
     /// A node, or none for the top.
     using parent_type = std::optional<Node>;
 

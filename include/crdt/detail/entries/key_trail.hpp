@@ -53,6 +53,7 @@ class key_scope;
 struct key_trail {
     const key_scope* innermost = nullptr; ///< null: no key leads there
     bool hidden = false;                  ///< inside a container that is not `locating`
+    std::uint32_t* nesting = nullptr;     ///< if set, a sequence raises it to its deepest place
 };
 
 template <class F>

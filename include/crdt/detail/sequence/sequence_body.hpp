@@ -259,7 +259,8 @@ private:
         const sequence_place on{wanted->above, wanted->step.at};
         const auto there = dots_.find({on.owner(), on.counter()});
         if (!there || !equal_paths(there.in, on.in)) return {};
-        return bunch_path(there.in, wanted->step);
+        // A fragment shares the nodes of its source, which then compare equal at once.
+        return there.in == on.in ? bunch_path(wanted) : bunch_path(there.in, wanted->step);
     }
 
     /// At the hint, which is then behind them.

@@ -93,6 +93,13 @@ public:
     }
 
     template <class F>
+    void for_each_entry(entry_id path, F& f) const {
+        if (const key_trail* trail = trail_of(f); trail != nullptr && trail->nesting != nullptr)
+            *trail->nesting = (std::max)(*trail->nesting, deepest_place());
+        core::for_each_entry(path, f);
+    }
+
+    template <class F>
     void split(std::size_t max_bytes, F&& f) const {
         part_builder<Self, F> parts(room_after(max_bytes, part_bytes), f);
         path_costs costs;
@@ -139,6 +146,14 @@ public:
     }
 
 private:
+    std::uint32_t deepest_place() const {
+        std::uint32_t deepest = 0;
+        core::live().for_each([&](const dot&, const auto& v) {
+            deepest = (std::max)(deepest, element_of(v).place.in->depth);
+        });
+        return deepest;
+    }
+
     /// Bytes of a part's counts; of one element more in a run, where a block may begin; and of one
     /// on its own, which may cost a replica, an interval and a run.
     static constexpr std::size_t part_bytes = 24;

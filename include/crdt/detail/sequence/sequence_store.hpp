@@ -206,16 +206,22 @@ public:
                 return some;
             });
         causal_context cancelled;
+        const auto compare = [&](const dot& d, const element_view& theirs) {
+            const auto mine = this->at(d);
+            if (mine && compare_views(theirs, mine->below) >= 0) return;
+            cancelled.add(d);
+            if (mine) delta.put(d, *mine);
+        };
+        if (seen.size() < known.dot_count() / 16) { // a small delta does not pay for a whole walk
+            known.for_each_in(seen, [&](const dot& d, const view& v) { compare(d, v.below); });
+            return cancelled;
+        }
         path_comparison paths;
         known.walk([&](const sequence_place& at, piece rest, std::size_t n) {
             const dot d{at.owner(), at.counter()};
             if (!seen.contains(d)) return std::size_t{0};
             if (const auto same = as_here(at, rest, n, paths); same != 0) return same;
-            const auto mine = this->at(d);
-            const element_view theirs{{}, at, Items::first(rest)};
-            if (mine && compare_views(theirs, mine->below) >= 0) return std::size_t{0};
-            cancelled.add(d);
-            if (mine) delta.put(d, *mine);
+            compare(d, {{}, at, Items::first(rest)});
             return std::size_t{0};
         });
         return cancelled;
