@@ -37,7 +37,8 @@ public:
 
     /// Either f(State&, replica_id), which makes one mutator call and returns its delta; or
     /// f(changes<State>&), for several. Returns the delta. What f has changed before it throws
-    /// stands. After crdt::counter_exhausted, go on under a new id.
+    /// stands. After crdt::counter_exhausted, go on under a new id. A document has no clock, so it
+    /// does not report a write that loses to a later timestamp.
     template <class F>
     State update(crdt::replica_id self, F f) {
         std::exception_ptr thrown;
@@ -85,6 +86,7 @@ public:
     }
 
     /// A request that carries the delta of an update, for the answer() of any peer at any time.
+    /// A peer refuses one of over max_message + max_entry; a session delivers that update.
     std::vector<std::byte> message(const State& delta) const {
         detail::sync_request request = port_.new_request(detail::sync_step::exchange);
         request.exchange.delta = {wire::encode_nested(delta)};

@@ -15,15 +15,20 @@ struct sync_options {
     /// authenticates nobody: never use the secret of a cluster.
     std::string hash_key = {};
     /// Bytes of a message; a value outside 8 KiB to 16 MiB is clamped. Only a single large entry
-    /// makes a message longer, and one of over max_message + max_entry is refused unread.
+    /// makes a session's message longer. One of over max_message + max_entry is refused unread.
     std::size_t max_message = std::size_t{128} << 10U;
-    /// Encoded bytes of one entry, such as a key with all its concurrent values; at most 1 GiB.
+    /// Encoded bytes of one entry: a key with all its concurrent values, a block of 64 elements of
+    /// a list or log, or a whole causal_counter. limits.max_bytes applies too.
     std::size_t max_entry = std::size_t{256} << 10U;
     /// Encoded bytes up to which peers may grow the causal contexts of all fields together.
     std::size_t max_context = std::size_t{8} << 20U;
+    /// Depth of a position in a text or list; each of its elements costs time in proportion. It
+    /// grows by one with each insertion inside the previous one, as in "((()))".
+    std::size_t max_nesting = 1024;
     /// A session fails after so many replies, so that no server can keep it going for ever.
     std::size_t max_replies = 100'000;
-    /// For decoding. All values of one message share max_memory.
+    /// For decoding. All values of one message share max_memory, times the factor by which
+    /// max_message or max_entry exceeds its default.
     wire::limits limits = {.max_memory = std::size_t{64} << 20U};
 };
 

@@ -4,6 +4,7 @@
 #include "../wire/name_of.hpp"
 
 #include <cstdint>
+#include <iosfwd>
 
 namespace joinery::gossip {
 
@@ -19,5 +20,11 @@ enum class sync_status : std::uint8_t {
     mismatch,  ///< the peer has another state, hash key or protocol version
     failed,    ///< a message was damaged, or the server misbehaved: begin a new session
 };
+
+template <class Traits>
+std::basic_ostream<char, Traits>& operator<<(std::basic_ostream<char, Traits>& out,
+                                             sync_status status) {
+    return out << name_of(status);
+}
 
 } // namespace joinery::gossip

@@ -2,6 +2,8 @@
 // Large entries, large contexts, and peers that misbehave.
 #include "../support/sync_pair.hpp"
 
+#include <crdt/text.hpp>
+#include <crdt/tree.hpp>
 #include <doctest/doctest.h>
 
 #include <chrono>
@@ -65,6 +67,7 @@ TEST_CASE("pages of a context lose no dot while its ranges grow and join (rule Y
     const result busy = sync_through(client, [&](const bytes& request) {
         for (int i = 0; i < 100 && filled < gaps.size(); ++i) server.merge(gaps[filled++]);
         add_writers(server, filled, 3);
+        server = document(server.state()); // without the pages that it has cached
         return server.answer(request);
     });
     CHECK(busy.status == sync_status::done);
@@ -86,7 +89,7 @@ TEST_CASE("an entry may exceed a message, and one above max_entry holds up no ot
         for (int i = 0; i < 50; ++i) tag(*writer, self, i);
         const result skipped = sync_with(client, server);
         CHECK(skipped.status == sync_status::too_large);
-        CHECK(skipped.reason == "an entry exceeds max_entry");
+        CHECK(skipped.reason == "an entry exceeds max_entry or max_nesting");
         CHECK(reader.state().notes.contains("note 0"));
         CHECK(client.state().tags == server.state().tags);
 
@@ -135,6 +138,71 @@ TEST_CASE("a write that would keep others from syncing is refused whole (rule Y1
         for (int i = 0; i < 1000; ++i) file_under(writer, phone, std::string(900, 'k'), i);
     }
     check_refused(writer, server);
+}
+
+TEST_CASE("a key that was accepted fits into a page, however its ranges grow (rule Y12)") {
+    document writer, client, server;
+    for (std::size_t length = 900; length < 1024; ++length) {
+        const std::string key(length, 'k');
+        for (int i = 0; i < 131; ++i) {
+            const notebook delta = file_under(writer, phone, key, 1);
+            if (i < 128) server.answer(writer.message(delta));
+            // Stands for ranges that join: their numbers take more bytes than any one had.
+            if (i >= 128 && server.state().folders.contains(key)) server.merge(delta);
+        }
+    }
+    CHECK(server.state().folders.contains(std::string(900, 'k')));
+    CHECK(sync_with(client, server).status == sync_status::done);
+}
+
+TEST_CASE("text that is nested beyond max_nesting is refused, and the rest of it syncs") {
+    crdt::text nested;
+    for (std::size_t i = 0; i < 1200; ++i) nested.insert(phone, i, "()");
+    gossip::document<crdt::text> writer(nested), server, client;
+    CHECK(gossip::reply_status(server.answer(writer.message(nested))) == sync_status::too_large);
+    CHECK(sync_with(writer, server).status == sync_status::too_large);
+    CHECK(server.state().size() > 1900);
+    CHECK(sync_with(client, server).status == sync_status::done);
+
+    gossip::document<crdt::text> lenient(nested, {.max_nesting = 2000});
+    CHECK(sync_with(client, lenient).status == sync_status::too_large);
+    client = gossip::document<crdt::text>({}, {.max_nesting = 2000});
+    CHECK(sync_with(client, lenient).status == sync_status::done);
+}
+
+TEST_CASE("the memory for decoding grows with max_message") {
+    notebook large{};
+    for (int i = 0; i < 40'000; ++i) large.settings.put(phone, 1, i, i);
+    for (const std::size_t max_message : {128U << 10U, 16U << 20U}) {
+        const gossip::sync_options options{.max_message = max_message,
+                                           .limits = {.max_memory = 2U << 20U}};
+        document client(large, options), server({}, options);
+        CHECK(sync_with(client, server).status == sync_status::done);
+    }
+}
+
+TEST_CASE("a node of a tree is fetched without visiting the others") {
+    crdt::tree<int> nodes;
+    for (int i = 0; i < 1000; ++i) nodes.move(phone, 1, i, std::nullopt);
+    const detail::typed_sync_port<crdt::tree<int>> port(nodes, {});
+    crdt::entry_id id = 0;
+    port.index(0)->for_each({}, [&](crdt::entry_id each, const wire::digest&) { id = each; });
+    std::size_t steps = 0;
+    CHECK_FALSE(port.entries({&id, 1}, steps)->is_bottom());
+    CHECK(steps < 10);
+}
+
+TEST_CASE("the pages of a context are cut once, although the server writes") {
+    document client({}, tight), server;
+    add_writers(server, 1000, 2000);
+    const notebook at_start = server.state();
+    std::uint64_t next_writer = 5000;
+    sync_through(client, [&](const bytes& request) {
+        bytes reply = server.answer(request);
+        add_writers(server, next_writer += 10, 10);
+        return reply;
+    });
+    CHECK(client.state() == at_start);
 }
 
 TEST_CASE("a client gets the entries of a server whose context is too large for it") {
@@ -198,7 +266,7 @@ TEST_CASE("a server cannot keep a session going for ever") {
     const std::string reason = "the session has not ended within max_replies";
     CHECK(stall([](auto& reply) { ++reply.request; }).reason == reason);
     CHECK(stall([](auto& reply) { reply.compare.frames.clear(); }).reason == reason);
-    CHECK(stall([](auto& reply) { reply.hello.cursor = {bytes(1)}; }).reason == reason);
+    CHECK(stall([](auto& reply) { reply.hello.cursor = {bytes(8)}; }).reason == reason);
 }
 
 TEST_CASE("a reply cannot make the client visit billions of ranges") {

@@ -2,8 +2,11 @@
 // What a user of document and sync_session relies on.
 #include "../support/sync_pair.hpp"
 
+#include <crdt/hybrid_clock.hpp>
+#include <crdt/rewind_stamps.hpp>
 #include <doctest/doctest.h>
 
+#include <sstream>
 #include <stdexcept>
 
 namespace sync_test {
@@ -118,6 +121,27 @@ TEST_CASE("a client whose writes are refused still downloads") {
     CHECK(sync_through(client, post).status == sync_status::rejected);
     CHECK(server.state() == before);
     CHECK(crdt::leq(before, client.state()));
+}
+
+TEST_CASE("a client whose clock was ahead syncs again after it has rewound its stamps") {
+    constexpr std::uint64_t now_ms = 1'000'000;
+    document client, server;
+    const auto is_timely = [&](const notebook& news) {
+        return crdt::hybrid_clock().observe(crdt::max_stamp(news), now_ms);
+    };
+    const auto post = [&](const bytes& request) { return server.answer(request, is_timely); };
+    client.update(phone, &notebook::settings, [&](auto& settings, auto self) {
+        return settings.put(self, crdt::hybrid_clock().tick(2 * now_ms), 1, 1);
+    });
+    std::ostringstream status;
+    status << sync_through(client, post).status;
+    CHECK(status.str() == "rejected");
+
+    notebook rewound = client.state();
+    crdt::rewind_stamps(rewound, now_ms);
+    client = document(rewound);
+    CHECK(sync_through(client, post).status == sync_status::done);
+    CHECK(server.state().settings.contains(1));
 }
 
 TEST_CASE("a client's accept ends the session if it refuses or throws") {

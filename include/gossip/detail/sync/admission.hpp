@@ -19,14 +19,18 @@ namespace joinery::gossip::detail {
 ///            first write, and when it may have reached its limit.
 class sync_admission {
 public:
-    /// Throws sync_refusal.
-    void check(const sync_port& port, const sync_part& news) {
-        const std::vector<crdt::entry_id> ids = checked_ids(news, port.sizes());
+    /// What is new in a delta; null if nothing is. Throws sync_refusal.
+    sync_part::pointer admit(const sync_port& port, const sync_part& delta) {
+        const std::vector<crdt::entry_id> ids =
+            checked_ids(port, delta, port.sizes(), sync_direction::upload);
+        sync_part::pointer news = port.news_in(delta);
+        if (news->is_bottom()) return nullptr;
         std::size_t steps = 0;
         const sync_part::pointer merged = port.entries(ids, steps);
-        merged->merge(news);
+        merged->merge(*news);
         check_entries(*merged, ids, port.sizes().max_entry);
-        check_context(port, *news.dots());
+        check_context(port, *news->dots());
+        return news;
     }
 
 private:

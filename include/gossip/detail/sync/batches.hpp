@@ -12,18 +12,26 @@
 // Cuts entries and dots into batches that fit into a message.
 namespace joinery::gossip::detail {
 
-/// The ids of a delta's entries. The index keeps a key once for each entry below it, and pages of
-/// the context repeat it, so this refuses keys that would take far more room than they came in.
-inline std::vector<crdt::entry_id> checked_ids(const sync_part& delta, const sync_sizes& sizes) {
+enum class sync_direction : std::uint8_t { upload, download };
+
+/// The ids of a delta's entries. Refuses what would cost far more than the bytes that it came in:
+/// the index keeps a key once for each entry below it, the pieces of a context repeat their keys,
+/// and each element of a sequence is compared along its whole path.
+inline std::vector<crdt::entry_id> checked_ids(const sync_port& port, const sync_part& delta,
+                                               const sync_sizes& sizes, sync_direction direction) {
     std::vector<crdt::entry_id> ids;
     std::uint64_t room = sizes.longest_message() + sizes.max_ids() * sync_sizes::max_piece;
-    delta.for_each_entry([&](crdt::entry_id id, std::size_t key_bytes) {
-        if (key_bytes > room) throw sync_refusal{sync_outcome::key_too_long};
-        room -= key_bytes;
-        ids.push_back(id);
+    delta.for_each_entry([&](const sync_part::entry& each) {
+        if (each.key_bytes > room || each.nesting > port.options().max_nesting)
+            throw sync_refusal{sync_outcome::key_too_long};
+        room -= each.key_bytes;
+        ids.push_back(each.id);
     });
-    delta.dots()->split(sync_sizes::max_piece, [](sync_part::pointer piece) {
-        if (piece->bytes() > sync_sizes::max_piece) throw sync_refusal{sync_outcome::key_too_long};
+    // The numbers of a piece can still grow on the server, and it must be able to pass that on.
+    const std::size_t margin = direction == sync_direction::upload ? 64 : 0;
+    const std::size_t max_piece = sync_sizes::max_piece - margin;
+    delta.dots()->split(max_piece, [&](sync_part::pointer piece) {
+        if (piece->bytes() > max_piece) throw sync_refusal{sync_outcome::key_too_long};
     });
     return ids;
 }
@@ -39,7 +47,8 @@ public:
     /// Turns the entries under some ids into what is to be sent.
     using finisher = containers::function_ref<sync_part::pointer(sync_part::pointer, id_span)>;
 
-    entry_cutter(const sync_port& port, const sync_sizes& sizes) : port_(port), sizes_(sizes) {}
+    entry_cutter(const sync_port& port, const sync_sizes& sizes, sync_direction direction)
+        : port_(port), sizes_(sizes), direction_(direction) {}
 
     bool has_budget() const { return steps_ < max_steps; }
 
@@ -49,7 +58,7 @@ public:
         for (std::size_t count = estimate(ids); count > 0; count /= 2) {
             const id_span chosen = ids.first(count);
             const sync_part::pointer part = finish(port_.entries(chosen, steps_), chosen);
-            const sync_outcome keys = sync_guarded([&] { checked_ids(*part, sizes_); });
+            const sync_outcome keys = check(*part);
             if (keys != sync_outcome::ok && count == 1) return {0, {}, keys};
             sync_blob entries = part->encode();
             const std::uint64_t room =
@@ -62,31 +71,42 @@ public:
 
 private:
     static constexpr std::size_t max_steps = std::size_t{1} << 20U;
-    static constexpr std::size_t max_probe = 32;
+    static constexpr std::size_t usual_probe = 32;
+    static constexpr std::size_t max_probe = 1024;
+
+    sync_outcome check(const sync_part& entries) const {
+        return sync_guarded([&] { checked_ids(port_, entries, sizes_, direction_); });
+    }
 
     // Only a copy tells the size of an entry, so they are probed a few at a time.
     std::size_t estimate(id_span ids) {
+        const std::size_t room = sizes_.entry_bytes();
         std::size_t count = 0;
         std::size_t total = 0;
         for (std::size_t probe = 1; count < ids.size() && (count == 0 || has_budget());) {
             probe = (std::min)(probe, ids.size() - count);
-            const std::size_t bytes = port_.entries(ids.subspan(count, probe), steps_)->bytes();
-            const bool has_room = count == 0 || total + bytes <= sizes_.entry_bytes();
-            if (has_room && bytes <= sizes_.max_entry) {
-                count += probe;
-                total += bytes;
-                probe = (std::min)(2 * probe, max_probe);
-            } else if (probe > 1) {
+            const std::size_t steps_before = steps_;
+            const sync_part::pointer entries = port_.entries(ids.subspan(count, probe), steps_);
+            const std::size_t bytes = entries->bytes();
+            if (bytes > sizes_.max_entry || (count > 0 && total + bytes > room)) {
+                if (probe == 1 || total > room / 4 * 3) break;
                 probe = 1;
-            } else {
-                break;
+                continue;
             }
+            count += probe;
+            total += bytes;
+            // Where many entries fail the check, each must not cost a whole batch.
+            if (count < usual_probe && check(*entries) != sync_outcome::ok) break;
+            // Some types visit all their entries for each probe, which then has to be larger.
+            const bool is_walk = steps_ - steps_before > 4 * max_probe;
+            probe = is_walk ? (std::min)(8 * probe, max_probe) : (std::min)(2 * probe, usual_probe);
         }
         return count;
     }
 
     const sync_port& port_;
     sync_sizes sizes_;
+    sync_direction direction_;
     std::size_t steps_ = 0;
 };
 

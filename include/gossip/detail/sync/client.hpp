@@ -35,7 +35,9 @@ public:
         if (has_ended_) return std::nullopt;
         if (encoded_.empty()) {
             server_dots_ = port.bottom();
-            send(hello(port, {}));
+            sync_request first = port.new_request(sync_step::hello);
+            first.hello.fingerprint = port.fingerprint();
+            send(std::move(first));
         }
         return encoded_;
     }
@@ -133,26 +135,22 @@ private:
 
     // Phase 1: the server's context
 
-    static sync_request hello(const sync_port& port, sync_blob cursor) {
-        sync_request request = port.new_request(sync_step::hello);
-        request.hello = {port.fingerprint(), std::move(cursor)};
-        return request;
-    }
-
     void on_hello(const sync_port& port, const sync_reply& reply) {
         const auto& roots = reply.hello.roots;
         const auto is_common = [&](const sync_root& root) { return port.index(root.field); };
         if (std::none_of(roots.begin(), roots.end(), is_common))
             throw sync_refusal{sync_outcome::other_state};
-        if (reply.hello.cursor.size() > sync_sizes::max_piece)
+        if (reply.hello.cursor.size() > sync_sizes::max_cursor)
             throw sync_refusal{sync_outcome::malformed};
         note_gap(reply.outcome);
         server_dots_->merge(*decode_dots(port, reply.hello.context));
         context_bytes_ += reply.hello.context.size();
         if (!reply.hello.cursor.empty()) {
             // Pages can overlap, so they may take twice as much.
-            if (context_bytes_ / 2 <= port.options().max_context)
-                return send(hello(port, reply.hello.cursor));
+            if (context_bytes_ / 2 <= port.options().max_context) {
+                request_.hello.cursor = reply.hello.cursor;
+                return send(request_);
+            }
             note_gap(sync_outcome::context_too_large);
         }
         sizes_ = port.sizes().common_with(reply.hello.sizes);
@@ -227,8 +225,8 @@ private:
         part news;
         const bool is_valid = attempt([&] {
             remote = read_entries(port, reply);
+            checked_ids(port, *remote.delta, sizes_, sync_direction::download);
             news = port.news_in(*remote.delta);
-            checked_ids(*news, sizes_);
         });
         if (!is_valid) return;
         try {
@@ -257,6 +255,8 @@ private:
         for (std::size_t i = 0; i < entries.size(); ++i) {
             const sync_port::decoded each = port.try_decode(entries[i], reply_bytes_);
             if (each.outcome <= sync_outcome::unknown_fields) {
+                if (entries.size() > 1)
+                    checked_ids(port, *each.value, sizes_, sync_direction::download);
                 result.delta->merge(*each.value);
             } else if (is_one_each) {
                 missing.push_back(asked[i]);
@@ -279,7 +279,8 @@ private:
             return entries->without(*remote.delta);
         };
         for (id_span ids = remote.ids; !ids.empty();) {
-            entry_cutter::batch batch = entry_cutter(port, sizes_).cut(ids, lacking);
+            entry_cutter cutter(port, sizes_, sync_direction::upload);
+            entry_cutter::batch batch = cutter.cut(ids, lacking);
             note_gap(batch.outcome);
             if (!batch.entries.empty()) uploads_.push_back(std::move(batch.entries));
             ids = ids.subspan(std::max<std::size_t>(batch.count, 1));

@@ -24,6 +24,7 @@ enum class sync_step : std::uint8_t { none, hello, compare, exchange };
 struct sync_sizes {
     /// Of a piece of a causal context that cannot be divided: one range of dots under its keys.
     static constexpr std::size_t max_piece = 1024;
+    static constexpr std::size_t max_cursor = 8 + max_piece;
     static constexpr std::size_t max_frames = 16; ///< of a request
 
     std::uint64_t max_message = 16U << 20U;

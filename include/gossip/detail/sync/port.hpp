@@ -6,6 +6,7 @@
 #include "../../sync_options.hpp"
 #include "messages.hpp"
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -21,6 +22,11 @@ using id_span = std::span<const crdt::entry_id>;
 class sync_part {
 public:
     using pointer = std::unique_ptr<sync_part>;
+    struct entry {
+        crdt::entry_id id;
+        std::size_t key_bytes; ///< of all keys that lead to it
+        std::size_t nesting;   ///< the deepest in any text or list so far
+    };
 
     virtual ~sync_part() = default;
 
@@ -34,9 +40,7 @@ public:
     virtual pointer entries(id_span ids) const = 0;
     virtual pointer held(id_span ids) const = 0;
     virtual void split(std::size_t room, containers::function_ref<void(pointer)> f) const = 0;
-    /// Calls f(id, bytes of the keys that lead to it) for each entry.
-    virtual void
-    for_each_entry(containers::function_ref<void(crdt::entry_id, std::size_t)> f) const = 0;
+    virtual void for_each_entry(containers::function_ref<void(const entry&)> f) const = 0;
 };
 
 using sync_accept = containers::function_ref<bool(const sync_part& news)>;
@@ -79,11 +83,11 @@ public:
         request.step = step;
         return request;
     }
-    /// A blob gets the share of limits.max_memory that it has of its message's bytes.
+    /// A blob gets the share of its message's memory that it has of the bytes.
     decoded try_decode(const sync_blob& blob, std::size_t message_bytes) const {
         if (blob.empty()) return {bottom(), sync_outcome::ok};
         wire::limits limits = options().limits;
-        limits.max_memory = limits.max_memory / message_bytes * blob.size();
+        limits.max_memory = message_memory() / message_bytes * blob.size();
         return read(blob.bytes, limits);
     }
     /// The same, but refuses what is malformed.
@@ -94,6 +98,14 @@ public:
     }
 
 private:
+    std::size_t message_memory() const {
+        const sync_options defaults;
+        const std::size_t raised = wire::as_size((std::max)(
+            sizes().max_message / defaults.max_message, sizes().max_entry / defaults.max_entry));
+        const std::size_t factor = std::max<std::size_t>(raised, 1);
+        return (std::min)(options().limits.max_memory, SIZE_MAX / factor) * factor;
+    }
+
     virtual decoded read(bytes_view bytes, const wire::limits& limits) const = 0;
 };
 

@@ -85,7 +85,8 @@ private:
     }
 
     void greet(const call& current) {
-        if (current.request.hello.fingerprint == current.port.fingerprint()) {
+        const auto& [fingerprint, cursor] = current.request.hello;
+        if (cursor.empty() && fingerprint == current.port.fingerprint()) {
             current.reply.step = sync_step::none;
             return;
         }
@@ -100,20 +101,28 @@ private:
         if (hello.cursor.empty()) context_ = {};
     }
 
+    // A cursor begins with the id of the pages that it is from. A client can read those to their
+    // end, even if the state has changed: it only needs the dots of when its session began.
     dot_pages::page next_page(const call& current) {
         const sync_blob& cursor = current.request.hello.cursor;
-        if (cursor.size() > sync_sizes::max_piece) throw sync_refusal{sync_outcome::malformed};
+        auto& pages = context_.pages;
         const std::size_t room = current.sizes.entry_bytes();
-        const std::pair cache_key{current.port.fingerprint(), room};
-        const auto& pages = context_.pages;
-        if (cache_key == context_key_)
-            for (std::size_t i = 1; i < pages.size(); ++i)
-                if (pages[i - 1].cursor.bytes == cursor.bytes) return pages[i];
+        for (std::size_t i = 1; i < pages.size(); ++i)
+            if (pages[i - 1].cursor.bytes == cursor.bytes) return pages[i];
+
+        sync_blob range;
+        if (cursor.size() > sync_sizes::max_cursor) throw sync_refusal{sync_outcome::malformed};
+        if (cursor.size() > 8) range.bytes.assign(cursor.bytes.begin() + 8, cursor.bytes.end());
         const sync_part::pointer dots = current.port.context();
-        context_ = dot_pages::of(*dots, *current.decode(cursor), room);
-        // A stale copy of the document may not know the cursor.
+        context_ = dot_pages::of(*dots, *current.decode(range), room);
+        // A stale copy of the document may not know the range.
         if (pages.empty()) context_ = dot_pages::of(*dots, *current.port.bottom(), room);
-        context_key_ = cache_key;
+        for (std::size_t i = 0; i + 1 < pages.size(); ++i) {
+            wire::writer w;
+            w.fixed64(wire::mix(current.port.fingerprint().lo, room));
+            w.raw(pages[i].cursor.bytes);
+            pages[i].cursor.bytes = w.take();
+        }
         return pages.empty() ? dot_pages::page{} : pages[0];
     }
 
@@ -152,7 +161,7 @@ private:
         result.cancelled = current.port.cancelled_among(*current.decode(asked.dots))->encode();
 
         const auto unchanged = [](sync_part::pointer entries, id_span) { return entries; };
-        entry_cutter cutter(current.port, sizes);
+        entry_cutter cutter(current.port, sizes, sync_direction::download);
         id_span ids = id_span(asked.ids).first((std::min)(asked.ids.size(), sizes.max_ids()));
         std::size_t used = 0;
         while (!ids.empty() && cutter.has_budget()) {
@@ -175,17 +184,14 @@ private:
     sync_part::pointer admit(const call& current) {
         const sync_part::pointer delta = current.decode(current.request.exchange.delta);
         const sync_part::pointer cancelled = current.decode(current.request.exchange.cancelled);
-        if (current.reply.outcome == sync_outcome::ok) delta->merge(*cancelled);
-        sync_part::pointer news = current.port.news_in(*delta);
-        if (news->is_bottom()) return nullptr;
-        const sync_outcome outcome = sync_guarded([&] { admission_.check(current.port, *news); });
-        current.note(outcome);
-        return outcome == sync_outcome::ok ? std::move(news) : nullptr;
+        if (current.reply.outcome == sync_outcome::ok) delta->merge(*cancelled->dots());
+        sync_part::pointer news;
+        current.note(sync_guarded([&] { news = admission_.admit(current.port, *delta); }));
+        return news;
     }
 
     sync_admission admission_;
     dot_pages context_;
-    std::pair<wire::digest, std::size_t> context_key_; ///< its fingerprint and page size
 };
 
 } // namespace joinery::gossip::detail

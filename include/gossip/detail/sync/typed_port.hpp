@@ -46,21 +46,22 @@ public:
     void split(std::size_t room, function_ref<void(pointer)> f) const override {
         crdt::split(value_, room, [&](State piece) { f(make(std::move(piece), path_)); });
     }
-    void for_each_entry(function_ref<void(crdt::entry_id, std::size_t)> f) const override {
-        crdt::for_each_entry(value_, key_measurer{f}, path_);
+    void for_each_entry(function_ref<void(const entry&)> f) const override {
+        std::uint32_t nesting = 0;
+        crdt::for_each_entry(value_, key_measurer{f, {.nesting = &nesting}}, path_);
     }
 
 private:
     struct key_measurer {
-        function_ref<void(crdt::entry_id, std::size_t)> f;
-        crdt::detail::key_trail keys = {};
+        function_ref<void(const entry&)> f;
+        crdt::detail::key_trail keys;
         containers::column<std::byte> written = {};
 
         crdt::detail::key_trail* trail() { return &keys; }
         void operator()(crdt::entry_id id, const wire::digest&) {
             written.clear();
             if (keys.innermost != nullptr) keys.innermost->write(written);
-            f(id, written.size());
+            f({id, written.size(), *keys.nesting});
         }
     };
 
