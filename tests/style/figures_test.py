@@ -18,9 +18,9 @@ def literals():
     """The strings of the benchmarks, cut where Python or the shell puts a value in."""
     found = {" ", ": "}
     for path in (ROOT / "bench").rglob("*"):
-        if path.suffix in (".cpp", ".hpp", ".py", ".sh"):
+        if path.suffix in (".cpp", ".hpp", ".py", ".sh") or path.name == "run":
             for text in re.findall(r'"([^"\n]*)"', path.read_text(encoding="utf-8")):
-                found.update(re.split(r"\$?\{.*?\}|\$\w+", text))
+                found.update(re.split(r"\$?\{.*?\}|\|?\$\w+", text))
     scenes = (ROOT / "tests/gossip/support/matrix/scenes.txt").read_text(encoding="utf-8")
     found.update(re.findall(r"^\w\S*", scenes, re.MULTILINE))
     compilers = {"clang++-16 -O0", "g++ -O2", "clang++-16", "g++"}
