@@ -303,6 +303,7 @@ public:
                 const auto which = r.varint();
                 if (which >= keys.size()) return r.fail(wire::errc::bad_value);
                 of_dot.push_back(static_cast<std::size_t>(which));
+                if (used[of_dot.back()] != 0) keys.charge_shared(r, of_dot.back());
                 used[of_dot.back()] = 1;
             }
             if (std::find(used.begin(), used.end(), 0) != used.end())

@@ -155,6 +155,25 @@ TEST_CASE("a key that was accepted fits into a page, however its ranges grow (ru
     CHECK(sync_with(client, server).status == sync_status::done);
 }
 
+TEST_CASE("a long key counts against the memory once for each of its values (rule Y12)") {
+    const gossip::sync_options options{.limits = {.max_memory = 2U << 20U}};
+    document client({}, options), server({}, options), all;
+    sync_status last = sync_status::running;
+    for (std::uint64_t id = 1; id <= 300; ++id) {
+        document writer;
+        const notebook delta = put(writer, {id}, std::string(10'000, 'k'), "value");
+        all.merge(delta);
+        last = gossip::reply_status(server.answer(writer.message(delta)));
+    }
+    CHECK(last == sync_status::too_large);
+    CHECK(server.state().notes.size() == 1);
+    CHECK(sync_with(client, server).status == sync_status::done);
+
+    const notebook before = server.state();
+    CHECK(gossip::reply_status(server.answer(all.message(all.state()))) == sync_status::failed);
+    CHECK(server.state() == before);
+}
+
 TEST_CASE("text that is nested beyond max_nesting is refused, and the rest of it syncs") {
     crdt::text nested;
     for (std::size_t i = 0; i < 1200; ++i) nested.insert(phone, i, "()");

@@ -3,6 +3,7 @@
 
 #include "../../../containers/column.hpp"
 #include "../../../wire/codec.hpp"
+#include "../value/element.hpp"
 
 #include <concepts>
 #include <cstddef>
@@ -24,6 +25,11 @@ public:
     }
     std::size_t size() const { return items_.size(); }
     const P& operator[](std::size_t i) const { return items_[i]; }
+    /// For each further dot that refers to a key; see wire::detail::shared_keys.
+    void charge_shared(wire::reader& r, std::size_t i) const {
+        if (wire::detail::shared_keys::are_charged(r) && r.ok())
+            r.take_memory(column_bytes(items_[i]));
+    }
 
     /// Writes *of(item) for each item.
     template <class Item, class Of>

@@ -24,6 +24,8 @@ class delta_reader {
 public:
     enum class outcome : std::uint8_t { whole, in_part, malformed };
 
+    bool charges_shared_keys = false; ///< see wire::detail::shared_keys
+
     /// What `delta` then has is what can be taken. Calls newer(name) for each field that is apart
     /// from now on.
     template <class F>
@@ -62,10 +64,11 @@ public:
 
 private:
     template <class T>
-    static outcome read_all(std::span<const std::byte> bytes, const wire::limits& allowed, T& into,
-                            std::uint64_t& skipped_fields) {
+    outcome read_all(std::span<const std::byte> bytes, const wire::limits& allowed, T& into,
+                     std::uint64_t& skipped_fields) const {
         wire::reader r(bytes, allowed, wire::unknown_fields::skip_in_states);
         r.expect(wire::field_ids::by_name_and_type);
+        wire::detail::shared_keys::charge(r, charges_shared_keys);
         wire::get(r, into);
         if (r.newer()) return outcome::in_part;
         if (!r.ok() || r.left() != 0) return outcome::malformed;

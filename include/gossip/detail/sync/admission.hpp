@@ -15,8 +15,8 @@ namespace joinery::gossip::detail {
 /// Refuses writes after which other clients could not sync the document.
 ///
 /// State      the bytes of the context when it was last measured, plus what peers have sent since.
-/// Cost       a copy of the entries that a write changes. The context is measured only for the
-///            first write, and when it may have reached its limit.
+/// Cost       it copies, encodes and decodes the entries that a write changes. The context is
+///            measured only for the first write, and when it may have reached its limit.
 class sync_admission {
 public:
     /// What is new in a delta; null if nothing is. Throws sync_refusal.
@@ -28,22 +28,28 @@ public:
         std::size_t steps = 0;
         const sync_part::pointer merged = port.entries(ids, steps);
         merged->merge(*news);
-        check_entries(*merged, ids, port.sizes().max_entry);
+        check_entries(port, *merged, ids);
         check_context(port, *news->dots());
         return news;
     }
 
 private:
     // Concurrent values add up, so it is the merged entry that counts.
-    static void check_entries(const sync_part& from, id_span ids, std::uint64_t max_entry) {
-        if (ids.empty() || from.bytes() <= max_entry) return;
+    static void check_entries(const sync_port& port, const sync_part& from, id_span ids) {
+        if (ids.empty() || fits_as_one_entry(port, from)) return;
         const sync_part::pointer entries = from.entries(ids);
         if (ids.size() > 1) {
-            check_entries(*entries, ids.first(ids.size() / 2), max_entry);
-            check_entries(*entries, ids.subspan(ids.size() / 2), max_entry);
-        } else if (entries->bytes() > max_entry) {
+            check_entries(port, *entries, ids.first(ids.size() / 2));
+            check_entries(port, *entries, ids.subspan(ids.size() / 2));
+        } else if (!fits_as_one_entry(port, *entries)) {
             throw sync_refusal{sync_outcome::entry_too_large};
         }
+    }
+    // A client has to decode it too, with a share of its message's memory.
+    static bool fits_as_one_entry(const sync_port& port, const sync_part& part) {
+        const sync_blob blob = part.encode();
+        return blob.size() <= port.sizes().max_entry &&
+               port.try_decode(blob, 2 * blob.size()).outcome == sync_outcome::ok;
     }
 
     void check_context(const sync_port& port, const sync_part& added) {

@@ -157,8 +157,10 @@ private:
         using result = typename delta_reader<State>::outcome;
         State value{};
         std::uint64_t skipped = 0;
-        const result outcome =
-            delta_reader<State>().read(bytes, limits, value, skipped, [](const std::string&) {});
+        delta_reader<State> reader;
+        reader.charges_shared_keys = true;
+        const auto no_report = [](const std::string&) {};
+        const result outcome = reader.read(bytes, limits, value, skipped, no_report);
         if (outcome == result::malformed) return {bottom(), sync_outcome::malformed};
         part known = wrap(std::move(value));
         if (outcome == result::in_part) return {std::move(known), sync_outcome::unknown_values};
