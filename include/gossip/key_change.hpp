@@ -36,7 +36,7 @@ template <class Field>
 struct key_change {
     static_assert(
         crdt::detail::set_or_map<Field> && !requires { typename Field::parent_type; },
-        "watch takes a set or a map: follow other types with on_change or changes_since");
+        "watch takes a set or a map; for other types, an engine has on_change and changes_since");
 
     using key_type = crdt::detail::first_parameter<Field>;
     /// For a map, a std::optional of what find() gives; for a set, whether it has the element.
