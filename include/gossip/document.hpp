@@ -18,7 +18,8 @@
 namespace joinery::gossip {
 
 /// A CRDT, or a struct of CRDTs, that can be synced. A server passes each request to answer(); a
-/// client runs a sync_session. One thread uses it at a time, also for const members.
+/// client runs a sync_session. One thread uses it at a time, also for const members. A copy has no
+/// watches, and an assignment ends them. After a move, only assign to it or destroy it.
 ///
 /// State      the value and a Merkle index of its entries; nothing about any client.
 /// Invariant  a request that is refused changes nothing.

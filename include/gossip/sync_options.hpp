@@ -18,7 +18,7 @@ struct sync_options {
     /// makes a session's message longer. One of over max_message + max_entry is refused unread.
     std::size_t max_message = std::size_t{128} << 10U;
     /// Encoded bytes of one entry: a key with all its concurrent values, a block of 64 elements of
-    /// a list or log, or a whole causal_counter. limits.max_bytes applies too.
+    /// a list or log, or a whole causal_counter, which grows until compact(). `limits` apply too.
     std::size_t max_entry = std::size_t{256} << 10U;
     /// Encoded bytes up to which peers may grow the causal contexts of all fields together.
     std::size_t max_context = std::size_t{8} << 20U;
@@ -27,8 +27,8 @@ struct sync_options {
     std::size_t max_nesting = 1024;
     /// A session fails after so many replies, so that no server can keep it going for ever.
     std::size_t max_replies = 100'000;
-    /// For decoding. All values of one message share max_memory, times the factor by which
-    /// max_message or max_entry exceeds its default.
+    /// For decoding. The entries of one message share max_memory, times the factor by which
+    /// max_message or max_entry exceeds its default. Its dots may take as much again.
     wire::limits limits = {.max_memory = std::size_t{64} << 20U};
 };
 

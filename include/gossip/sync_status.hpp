@@ -13,7 +13,7 @@ using wire::name_of;
 /// How a sync has ended. Whatever the status, what was merged stays and is consistent.
 enum class sync_status : std::uint8_t {
     running,
-    done,      ///< each side has the changes that the other had at the start
+    done,      ///< each side has what the other had at the start, unless that was replaced since
     partial,   ///< the same, except for fields or values that one side's program does not know
     too_large, ///< something exceeds a limit of sync_options, and was left out
     rejected,  ///< an accept function has returned false

@@ -89,7 +89,7 @@ TEST_CASE("an entry may exceed a message, and one above max_entry holds up no ot
         for (int i = 0; i < 50; ++i) tag(*writer, self, i);
         const result skipped = sync_with(client, server);
         CHECK(skipped.status == sync_status::too_large);
-        CHECK(skipped.reason == "an entry exceeds max_entry or max_nesting");
+        CHECK(skipped.reason == "an entry exceeds max_entry, max_nesting or limits");
         CHECK(reader.state().notes.contains("note 0"));
         CHECK(client.state().tags == server.state().tags);
 
@@ -170,8 +170,33 @@ TEST_CASE("a long key counts against the memory once for each of its values (rul
     CHECK(sync_with(client, server).status == sync_status::done);
 
     const notebook before = server.state();
-    CHECK(gossip::reply_status(server.answer(all.message(all.state()))) == sync_status::failed);
+    CHECK(gossip::reply_status(server.answer(all.message(all.state()))) == sync_status::too_large);
     CHECK(server.state() == before);
+}
+
+TEST_CASE("a batch keeps to the decoder's memory, and an entry above it holds up no other") {
+    const gossip::sync_options options{.limits = {.max_memory = 2U << 20U}};
+    for (const bool is_upload : {true, false}) {
+        document writer({}, options), reader({}, options);
+        const auto add_values = [&](char letter, std::uint64_t count) {
+            for (std::uint64_t id = 1; id <= count; ++id) {
+                document other;
+                const crdt::replica_id self{wire::mix(id, static_cast<std::uint64_t>(letter))};
+                writer.merge(put(other, self, std::string(10'000, letter), "value"));
+            }
+        };
+        const auto run = [&] {
+            return (is_upload ? sync_with(writer, reader) : sync_with(reader, writer)).status;
+        };
+        for (const char letter : {'a', 'b', 'c'}) add_values(letter, 150);
+        CHECK(run() == sync_status::done);
+        CHECK(reader.state() == writer.state());
+
+        add_values('d', 300);
+        tag(writer, phone, 1);
+        CHECK(run() == sync_status::too_large);
+        CHECK(reader.state().tags.contains(1));
+    }
 }
 
 TEST_CASE("text that is nested beyond max_nesting is refused, and the rest of it syncs") {

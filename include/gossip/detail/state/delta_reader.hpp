@@ -59,18 +59,22 @@ public:
         }
     }
 
+    /// Whether some delta was malformed because it exceeds the limits.
+    bool has_exceeded_limits() const { return has_exceeded_limits_; }
     /// Whether a field cannot be compared with programs of other versions.
     bool apart(std::uint32_t field) const { return apart_.contains(field); }
 
 private:
     template <class T>
     outcome read_all(std::span<const std::byte> bytes, const wire::limits& allowed, T& into,
-                     std::uint64_t& skipped_fields) const {
+                     std::uint64_t& skipped_fields) {
         wire::reader r(bytes, allowed, wire::unknown_fields::skip_in_states);
         r.expect(wire::field_ids::by_name_and_type);
         wire::detail::shared_keys::charge(r, charges_shared_keys);
         wire::get(r, into);
         if (r.newer()) return outcome::in_part;
+        const wire::errc error = r.error().code;
+        has_exceeded_limits_ |= error == wire::errc::too_large || error == wire::errc::too_many;
         if (!r.ok() || r.left() != 0) return outcome::malformed;
         skipped_fields += r.skipped_fields();
         return outcome::whole;
@@ -100,6 +104,7 @@ private:
 
     containers::tree_set<std::uint32_t> apart_;
     containers::tree_set<std::uint32_t> retyped_; ///< those whose name came with another type
+    bool has_exceeded_limits_ = false;
 };
 
 } // namespace joinery::gossip::detail

@@ -45,11 +45,9 @@ private:
             throw sync_refusal{sync_outcome::entry_too_large};
         }
     }
-    // A client has to decode it too, with a share of its message's memory.
     static bool fits_as_one_entry(const sync_port& port, const sync_part& part) {
         const sync_blob blob = part.encode();
-        return blob.size() <= port.sizes().max_entry &&
-               port.try_decode(blob, 2 * blob.size()).outcome == sync_outcome::ok;
+        return blob.size() <= port.sizes().max_entry && port.fits_in_memory(blob);
     }
 
     void check_context(const sync_port& port, const sync_part& added) {

@@ -63,7 +63,7 @@ public:
             sync_blob entries = part->encode();
             const std::uint64_t room =
                 count == 1 ? sizes_.lone_entry_bytes() : sizes_.entry_bytes();
-            if (keys == sync_outcome::ok && entries.size() <= room)
+            if (keys == sync_outcome::ok && entries.size() <= room && port_.fits_in_memory(entries))
                 return {count, std::move(entries)};
         }
         return {0, {}, sync_outcome::entry_too_large};

@@ -252,15 +252,18 @@ private:
         fetched result{asked.first(wire::as_size(answered)), port.bottom()};
         const id_span unanswered = asked.subspan(result.ids.size());
         std::vector<crdt::entry_id> missing(unanswered.begin(), unanswered.end());
+        std::size_t entry_bytes = 0;
+        for (const sync_blob& each : entries) entry_bytes += each.size();
         for (std::size_t i = 0; i < entries.size(); ++i) {
-            const sync_port::decoded each = port.try_decode(entries[i], reply_bytes_);
+            const sync_port::decoded each = port.try_decode(entries[i], entry_bytes);
             if (each.outcome <= sync_outcome::unknown_fields) {
                 if (entries.size() > 1)
                     checked_ids(port, *each.value, sizes_, sync_direction::download);
                 result.delta->merge(*each.value);
             } else if (is_one_each) {
                 missing.push_back(asked[i]);
-                note_gap(sync_outcome::unknown_values);
+                const bool is_too_large = each.outcome == sync_outcome::entry_too_large;
+                note_gap(is_too_large ? each.outcome : sync_outcome::unknown_values);
             } else { // one value that cannot be read must not keep the others away
                 if (fetches_separately_) throw sync_refusal{sync_outcome::malformed};
                 fetches_separately_ = true;

@@ -41,7 +41,8 @@ constexpr sync_meaning meaning_of(sync_outcome outcome) {
         case ok: return {is::done, ""};
         case unknown_fields: return {is::partial, "one side has fields that the other lacks"};
         case unknown_values: return {is::partial, "one side cannot read some values of the other"};
-        case entry_too_large: return {is::too_large, "an entry exceeds max_entry or max_nesting"};
+        case entry_too_large:
+            return {is::too_large, "an entry exceeds max_entry, max_nesting or limits"};
         case key_too_long: return {is::too_large, "a key is too long, or max_nesting exceeded"};
         case context_too_large: return {is::too_large, "the causal context exceeds max_context"};
         case message_too_large: return {is::too_large, "a message is too large"};

@@ -51,7 +51,7 @@ public:
     using part = sync_part::pointer;
     struct decoded {
         part value;           ///< without what this program does not know
-        sync_outcome outcome; ///< ok, unknown_fields, unknown_values or malformed
+        sync_outcome outcome; ///< ok, unknown_fields, unknown_values, entry_too_large or malformed
     };
 
     virtual ~sync_port() = default;
@@ -83,18 +83,23 @@ public:
         request.step = step;
         return request;
     }
-    /// A blob gets the share of its message's memory that it has of the bytes.
-    decoded try_decode(const sync_blob& blob, std::size_t message_bytes) const {
+    /// A message has one budget of memory for its entries, and one for its dots. A blob gets the
+    /// share of that budget that it has of `total_bytes`.
+    decoded try_decode(const sync_blob& blob, std::size_t total_bytes) const {
         if (blob.empty()) return {bottom(), sync_outcome::ok};
         wire::limits limits = options().limits;
-        limits.max_memory = message_memory() / message_bytes * blob.size();
+        limits.max_memory = message_memory() / total_bytes * blob.size();
         return read(blob.bytes, limits);
     }
-    /// The same, but refuses what is malformed.
-    decoded decode(const sync_blob& blob, std::size_t message_bytes) const {
-        decoded result = try_decode(blob, message_bytes);
-        if (result.outcome == sync_outcome::malformed) throw sync_refusal{result.outcome};
+    /// The same, but refuses what is malformed or too large.
+    decoded decode(const sync_blob& blob, std::size_t total_bytes) const {
+        decoded result = try_decode(blob, total_bytes);
+        if (result.outcome > sync_outcome::unknown_values) throw sync_refusal{result.outcome};
         return result;
+    }
+    /// Whether a peer with the same limits has the memory to decode these entries.
+    bool fits_in_memory(const sync_blob& entries) const {
+        return try_decode(entries, entries.size()).outcome != sync_outcome::entry_too_large;
     }
 
 private:

@@ -48,8 +48,13 @@ private:
         void note(sync_outcome outcome) const {
             reply.outcome = (std::max)(reply.outcome, outcome);
         }
-        sync_part::pointer decode(const sync_blob& blob) const {
-            sync_port::decoded result = port.decode(blob, request_bytes);
+        sync_part::pointer decode_entries(const sync_blob& blob) const {
+            return noted(port.decode(blob, blob.size()));
+        }
+        sync_part::pointer decode_dots(const sync_blob& blob) const {
+            return noted(port.decode(blob, request_bytes));
+        }
+        sync_part::pointer noted(sync_port::decoded result) const {
             note(result.outcome);
             return std::move(result.value);
         }
@@ -114,7 +119,7 @@ private:
         if (cursor.size() > sync_sizes::max_cursor) throw sync_refusal{sync_outcome::malformed};
         if (cursor.size() > 8) range.bytes.assign(cursor.bytes.begin() + 8, cursor.bytes.end());
         const sync_part::pointer dots = current.port.context();
-        context_ = dot_pages::of(*dots, *current.decode(range), room);
+        context_ = dot_pages::of(*dots, *current.decode_dots(range), room);
         // A stale copy of the document may not know the range.
         if (pages.empty()) context_ = dot_pages::of(*dots, *current.port.bottom(), room);
         for (std::size_t i = 0; i + 1 < pages.size(); ++i) {
@@ -158,7 +163,7 @@ private:
         const auto& asked = current.request.exchange;
         const sync_sizes& sizes = current.sizes;
         auto& result = current.reply.exchange;
-        result.cancelled = current.port.cancelled_among(*current.decode(asked.dots))->encode();
+        result.cancelled = current.port.cancelled_among(*current.decode_dots(asked.dots))->encode();
 
         const auto unchanged = [](sync_part::pointer entries, id_span) { return entries; };
         entry_cutter cutter(current.port, sizes, sync_direction::download);
@@ -182,8 +187,9 @@ private:
 
     // A write that is refused leaves the rest of the reply, so the client can still download.
     sync_part::pointer admit(const call& current) {
-        const sync_part::pointer delta = current.decode(current.request.exchange.delta);
-        const sync_part::pointer cancelled = current.decode(current.request.exchange.cancelled);
+        const auto& sent = current.request.exchange;
+        const sync_part::pointer delta = current.decode_entries(sent.delta);
+        const sync_part::pointer cancelled = current.decode_dots(sent.cancelled);
         if (current.reply.outcome == sync_outcome::ok) delta->merge(*cancelled->dots());
         sync_part::pointer news;
         current.note(sync_guarded([&] { news = admission_.admit(current.port, *delta); }));

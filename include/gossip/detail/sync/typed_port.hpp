@@ -161,6 +161,7 @@ private:
         reader.charges_shared_keys = true;
         const auto no_report = [](const std::string&) {};
         const result outcome = reader.read(bytes, limits, value, skipped, no_report);
+        if (reader.has_exceeded_limits()) return {bottom(), sync_outcome::entry_too_large};
         if (outcome == result::malformed) return {bottom(), sync_outcome::malformed};
         part known = wrap(std::move(value));
         if (outcome == result::in_part) return {std::move(known), sync_outcome::unknown_values};
