@@ -127,6 +127,55 @@ TEST_CASE("batches that only check each other's keys exclude each other") {
     CHECK(sql(shared(), "SELECT count(*) FROM skew") == std::to_string(3 * rounds));
 }
 
+TEST_CASE("a check that finds the key that it expects to be absent commits nothing") {
+    if (!extras_test::has_postgres()) return;
+    postgres db(shared().where(), {.table = "presence"});
+    std::vector<storage::write> checks;
+    for (int key = 0; key < 128; ++key) {
+        REQUIRE(db.put(std::to_string(key), "value").ok());
+        checks.push_back(
+            {.key = std::to_string(key), .expect = storage::absent, .action = action::check});
+    }
+    std::vector<storage::batch> batches;
+    batches.reserve(checks.size());
+    for (const storage::write& each : checks) batches.emplace_back(&each, 1);
+
+    const auto transaction_id = [] { return std::stoll(sql(shared(), "SELECT txid_current()")); };
+    const auto before = transaction_id();
+    for (const auto& each : db.apply_each(batches)) CHECK(each.outcome == outcome::conflict);
+    CHECK(transaction_id() - before < 10); // autovacuum may take some
+}
+
+TEST_CASE("a check for absence passes only once no open transaction can make the key exist") {
+    if (!extras_test::has_postgres()) return;
+    postgres db(shared().where(), {.table = "absence"}), other(shared().where());
+    const auto check = [&](std::chrono::milliseconds timeout = 5s) {
+        return db.apply({{.key = "k", .expect = storage::absent, .action = action::check}}, timeout)
+            .outcome;
+    };
+    const auto is_refused_during = [&](const char* statement) {
+        outcome meanwhile = outcome::ok;
+        const auto change = [&](postgres_transaction& open) {
+            open.query(statement);
+            meanwhile = check(300ms);
+        };
+        REQUIRE(other.transaction(isolation::read_committed, change).ok());
+        return meanwhile != outcome::ok;
+    };
+    CHECK(check() == outcome::ok);
+    CHECK(is_refused_during("INSERT INTO absence VALUES (false, 'k', '', 1, NULL)"));
+    CHECK(check() == outcome::conflict);
+    CHECK(is_refused_during("DELETE FROM absence"));
+    CHECK(check() == outcome::ok);
+
+    sql(shared(), "INSERT INTO absence VALUES (false, 'k', '', 1, now() - interval '1 s')");
+    CHECK(is_refused_during("UPDATE absence SET expires = NULL"));
+    CHECK(check() == outcome::conflict);
+    sql(shared(), "UPDATE absence SET expires = now() - interval '1 s'");
+    CHECK(check() == outcome::ok);
+    CHECK(sql(shared(), "SELECT count(*) FROM absence") == "0");
+}
+
 TEST_CASE("batches with their keys in opposite orders do not deadlock") {
     if (!extras_test::has_postgres()) return;
     const std::string where = shared().where();
@@ -576,6 +625,8 @@ TEST_CASE("a write that its synchronous standby lacks is unknown, and may be los
     postgres other(both(old, next));
     auto canceled = std::async(std::launch::async, [&] { return other.apply({{"c", ""}}, 60s); });
     wait_until([&] { return sql(old, "SELECT count(*)" + waiting) == "2"; });
+    const storage::write none{.key = "none", .expect = storage::absent, .action = action::check};
+    CHECK(postgres(old.where()).apply({none}, 2s).outcome == outcome::unknown);
     sql(old, "SELECT pg_cancel_backend(pid)" + waiting);
     CHECK(canceled.get().outcome == outcome::unknown);
 

@@ -22,9 +22,24 @@ namespace joinery::extras::detail {
 /// first locks its rows, and inserts an expired row for a missing one, so that absence is locked
 /// too. The second sees what was committed meanwhile, decides and writes. All lock rows in the
 /// order of the primary key, so they cannot deadlock.
+///
+/// A check that passes commits, since callers take it as proof that what they have read is durable.
+/// One that expects absence and finds the key is only a read, if it is alone in its batch.
 class postgres_values {
 public:
-    enum statement : std::uint8_t { get, scan, put, put_all, create, replace, lock, apply, purge };
+    enum statement : std::uint8_t {
+        get,
+        scan,
+        put,
+        put_all,
+        create,
+        replace,
+        lock,
+        apply,
+        purge,
+        lock_absent,
+        confirm_absent
+    };
 
     postgres_values(const std::string& schema, const std::string& table)
         : name_((schema.empty() ? "" : quoted(schema) + ".") + quoted(table)) {
@@ -48,7 +63,7 @@ public:
         all[lock] = spell(R"(
             INSERT INTO {t} SELECT action = 3, key, '', 0, '-infinity'
             FROM unnest($1::int8[], $2::bytea[]) AS w(action, key)
-            WHERE (SELECT {publish timeout}) IS NOT NULL ORDER BY 1, 2
+            WHERE (SELECT {publish $3}) IS NOT NULL ORDER BY 1, 2
             ON CONFLICT (is_fence, key) DO UPDATE SET version = 0 WHERE false)");
         all[apply] = spell(R"(
             WITH w AS MATERIALIZED (
@@ -63,6 +78,13 @@ public:
         all[purge] = spell(R"(
             DELETE FROM {t} WHERE ctid = ANY (ARRAY(
               SELECT ctid FROM {t} WHERE expires < now() LIMIT $1 FOR UPDATE SKIP LOCKED)))");
+        all[lock_absent] = spell(R"(
+            INSERT INTO {t} SELECT false, $1::bytea, '', 0, '-infinity'
+            WHERE (SELECT {publish $2}) IS NOT NULL
+              AND NOT EXISTS (SELECT FROM {t} WHERE NOT is_fence AND key = $1 AND {live})
+            ON CONFLICT (is_fence, key) DO UPDATE SET version = 0 WHERE false)");
+        all[confirm_absent] = spell(R"(
+            DELETE FROM {t} WHERE NOT is_fence AND key = $1 AND NOT {live} RETURNING {durably})");
     }
 
     /// Makes the table if it is missing; only that needs the right to create.
@@ -83,7 +105,13 @@ public:
     void send(postgres_link& on, storage::batch writes, storage::version next,
               postgres_link::clock::time_point end) const {
         const storage::write& one = writes.front();
-        if (writes.size() > 1 || one.fence || one.action != storage::action::put)
+        const bool is_single = writes.size() == 1 && !one.fence;
+        if (is_single && one.action == storage::action::check && one.expect == storage::absent) {
+            on.send(all, lock_absent, {one.key, binary(postgres_stalls::time_until(end), 4)});
+            on.send(all, confirm_absent, {one.key});
+            return;
+        }
+        if (!is_single || one.action != storage::action::put)
             return send_rows(on, writes, next, end);
         const auto version = binary(next.token), time = interval(one.ttl);
         const std::string_view ttl = time.empty() ? postgres_link::null : time;
@@ -99,7 +127,7 @@ public:
         return made;
     }
 
-    std::array<std::string, purge + 1> all;
+    std::array<std::string, confirm_absent + 1> all;
 
 private:
     static std::string quoted(const std::string& name) {
@@ -114,7 +142,8 @@ private:
             {"{t}", name_ + " AS its"},
             // In each write, since a reload or a pooler changes the session's setting.
             {"{durably}", postgres_session::durably},
-            {"{publish timeout}", postgres_stalls::publish("$3")},
+            {"{publish $2}", postgres_stalls::publish("$2")},
+            {"{publish $3}", postgres_stalls::publish("$3")},
             {"{now}", "clock_timestamp()"},
             {"{live}", "(its.expires IS NULL OR its.expires > clock_timestamp())"},
             {"{its row}", "its.is_fence = (action = 3) AND its.key = w.key"},
