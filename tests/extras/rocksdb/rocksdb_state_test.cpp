@@ -207,6 +207,31 @@ TEST_CASE(
     CHECK(other.table<std::uint64_t, std::string>(1).contains(0, job.epoch));
 }
 
+TEST_CASE("a bit that flips in a staged journal fails the restore") {
+    journal_keeper job;
+    stream::keyed_state writer;
+    job.restore(writer);
+    const auto written = writer.table<int, std::string>(1);
+    for (int key = 0; key < 3; ++key) written.put(0, key, std::string(100'000, 'v'));
+    job.run_epoch(writer);
+    const std::vector<std::byte>& bytes = job.journals.at(0).bytes;
+    const std::size_t last = bytes.size() - 1;
+
+    for (const std::size_t flipped : {std::size_t{0}, std::size_t{1000}, last / 2, last - 1}) {
+        CAPTURE(flipped);
+        const scratch folder;
+        stream::keyed_state reader(extras::rocksdb_state(folder.path(), small),
+                                   {.max_pending_bytes = 100'000});
+        reader.begin_restore(job.next_generation());
+        reader.load({0, 0, {bytes.begin(), bytes.end() - 1}});
+        std::fstream(folder.path() / "state/journal-0")
+            .seekp(static_cast<std::streamoff>(flipped))
+            .put(static_cast<char>(bytes[flipped] ^ std::byte{1}));
+        CHECK_THROWS_WITH_AS(reader.load({0, last, {bytes.back()}}), Contains("is damaged"),
+                             stream::keyed_state_error);
+    }
+}
+
 TEST_CASE("journals are compressed and encrypted by an encoded_store, and restored through it") {
     using checkpointer = extras::shared_checkpointer<>;
     shared_checkpointer_test::job job;

@@ -4,6 +4,7 @@
 #include "../../../stream/keyed_state.hpp"
 #include "rocksdb_scanner.hpp"
 #include "scratch_folder.hpp"
+#include "staged_journal.hpp"
 
 #include <rocksdb/cache.h>
 #include <rocksdb/convenience.h>
@@ -13,18 +14,16 @@
 #include <rocksdb/table.h>
 #include <rocksdb/version.h>
 
-#include <cerrno>
 #include <cstddef>
 #include <cstdint>
 #include <filesystem>
-#include <fstream>
+#include <map>
 #include <memory>
 #include <optional>
 #include <set>
 #include <span>
 #include <string>
 #include <string_view>
-#include <system_error>
 
 namespace joinery::extras::detail {
 
@@ -125,25 +124,14 @@ public:
     }
 
     void stage(std::uint32_t group, std::uint64_t offset, std::string_view bytes) override {
-        const bool is_new = staged_.insert(group).second;
-        errno = 0;
-        std::ofstream file(staged_path(group),
-                           std::ios::binary | (is_new ? std::ios::trunc : std::ios::in));
-        file.seekp(static_cast<std::streamoff>(offset));
-        file.write(bytes.data(), static_cast<std::streamsize>(bytes.size()));
-        file.close();
-        folder_.check(file);
+        const auto path = folder_.path() / ("journal-" + std::to_string(group));
+        staged_.try_emplace(group, folder_, path).first->second.write(offset, bytes);
     }
     void read_staged(std::uint32_t group, std::uint64_t offset, std::span<char> into) override {
-        errno = 0;
-        std::ifstream file(staged_path(group), std::ios::binary);
-        file.seekg(static_cast<std::streamoff>(offset));
-        folder_.check(file.read(into.data(), static_cast<std::streamsize>(into.size())));
+        staged_.at(group).read(offset, into);
     }
     void drop_staged(std::uint32_t group) override {
-        std::error_code error;
-        if (staged_.erase(group) != 0) std::filesystem::remove(staged_path(group), error);
-        if (error) folder_.fail(error.message());
+        if (const auto dropped = staged_.extract(group)) dropped.mapped().remove();
     }
 
 private:
@@ -153,9 +141,6 @@ private:
     const std::string& key_of(std::uint32_t group, std::string_view key) {
         key_ = {static_cast<char>(group >> 8U), static_cast<char>(group)};
         return key_ += key;
-    }
-    std::filesystem::path staged_path(std::uint32_t group) const {
-        return folder_.path() / ("journal-" + std::to_string(group));
     }
     void check(const rocksdb::Status& status) const {
         if (!status.ok()) folder_.fail(status.ToString());
@@ -175,7 +160,8 @@ private:
     rocksdb::ReadOptions reading_;
     rocksdb::WriteOptions unlogged_;
     std::unique_ptr<rocksdb::DB> db_;
-    std::set<std::uint32_t> written_, staged_; ///< groups
+    std::set<std::uint32_t> written_; ///< groups
+    std::map<std::uint32_t, staged_journal> staged_;
     std::string key_, value_;
 };
 
