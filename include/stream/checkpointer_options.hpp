@@ -52,7 +52,7 @@ struct checkpointer_options {
     /// Further inputs, each with a key group. The member that owns the group reads the input.
     std::map<std::string, std::uint32_t> tied_inputs = {};
 
-    // These two need has_journals and keyed_state::follow. A rolling update can set or remove them.
+    // These need has_journals and keyed_state::follow. A rolling update can set or remove them.
 
     /// With a value, a join or a stop waits up to this long while the next owners load their
     /// groups, and the job keeps running.
@@ -60,6 +60,9 @@ struct checkpointer_options {
     /// Each member also keeps copies of the groups that it would get if any one member were lost.
     /// That doubles its local state. Needs warm_up_timeout.
     bool has_failover_copies = false;
+    /// With a value, a member skips the failover copies that would take its journals beyond this
+    /// size. Its own groups and those of a warm-up count too, but are never skipped.
+    std::optional<std::uint64_t> failover_budget_bytes = {};
 };
 
 using containers::get;

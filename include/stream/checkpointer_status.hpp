@@ -64,7 +64,8 @@ struct checkpointer_status {
     /// Why a commit has been due for longer than the timeout. It is empty while none is overdue.
     std::string stall_cause = {};
     /// Why this worker cannot be a member: the store has lost a commit or has not taken its writes,
-    /// its processor hangs, or it is new and has yet to warm up. It is empty otherwise.
+    /// it cannot read the checkpoint, its processor hangs, or it is new and has yet to warm up. It
+    /// is empty otherwise.
     std::string unready_cause = {};
     std::vector<std::string> problem_events = {}; ///< the log event of each of the problems
     /// Of the journals that this worker's last restore has fetched: all, and those polled so far.

@@ -33,6 +33,7 @@ struct access;
 
 struct keyed_state_options {
     /// is_full() holds while the changes that are not committed take about this much memory.
+    /// What decoding adds to an epoch's largest value comes on top.
     /// A restore sorts half as much at a time.
     std::size_t max_pending_bytes = std::size_t{64} << 20U;
     /// If a table has stored fields that this program lacks, the restore reads all its values, and
@@ -208,6 +209,7 @@ private:
 /// For the consumer.
 struct detail::keyed::access {
     static const state_core& core_of(const keyed_state& state) { return *state.core_; }
+    static state_core& core_of(keyed_state& state) { return *state.core_; }
 };
 
 } // namespace joinery::stream

@@ -95,7 +95,7 @@ LIVENESS: dict[str, tuple[str, list[Edit]]] = {
     "answer_while_hung": ("hang first", instead(MAIN, "!is_hung", "true")),
     "answer_without_store": (
         "one without store",
-        instead(MAIN, "can_read && probe_.can_write()", "true"),
+        instead(MAIN, "can_read() && probe_.can_write()", "true"),
     ),
     "no_backoff": ("sink outage", instead(RECOVERY, "context_.now < earliest", "false")),
     "fixed_timeout": ("slow snapshot", unless(RECOVERY, "if (timer_.is_overdue()) next.timeout")),

@@ -6,6 +6,8 @@ from subject import Edit, UnitTests, before, instead, unless
 GROUP, CORE = "keyed/group_state.hpp", "keyed/state_core.hpp"
 LINEAGE, FOLLOWER = "checkpointer/lineage.hpp", "checkpointer/follower.hpp"
 WARM_UP, RECOVERY = "checkpointer/warm_up.hpp", "checkpointer/recovery.hpp"
+MAIN, PROBE = "checkpointer/coordinator.hpp", "checkpointer/read_probe.hpp"
+FAILOVER, COPIES = "checkpointer/failover_copies.hpp", "keyed/group_copies.hpp"
 
 BUGS: dict[str, list[Edit]] = {
     "lineage_over_rollback": instead(LINEAGE, "next.last_rollback != former.last_rollback",
@@ -33,13 +35,36 @@ BUGS: dict[str, list[Edit]] = {
     "awaits_collected_object": instead(FOLLOWER, "!fetch_ || fetch_->is_complete()", "true"),
     "awaits_trimmed_bytes": [(FOLLOWER, "skip(fetch_->relocate(former, io_));",
                               "if (BUG) fetch_->relocate(former, io_); else @")],
-    "owner_not_told": unless(FOLLOWER, "owners.insert(head_.owners.at(group));"),
+    "owner_not_told": unless(FOLLOWER, "owners.insert(current.owners.at(group));"),
     "warm_at_once": instead(WARM_UP, "context_.now < warm_until_", "true"),
-    "warm_by_stale_head": instead("checkpointer/coordinator.hpp",
-                                  "received.value > head_.sequence", "false"),
+    "warm_by_stale_head": instead(MAIN, "received.value > head_.sequence", "false"),
     "recovery_admits_cold": instead(RECOVERY, "call_->has_joiner(*timeout)", "true"),
     "leader_changes_owners": instead("checkpointer/transitions.hpp", "std::move(ordered)",
                                      "members"),
+    "deferring_workers_stay": instead(RECOVERY, "call_->count_staying()", "members.size()"),
+    "stop_deferred_for_nobody": instead(MAIN, "recovery_->has_found_too_few()", "false"),
+    "each_generation_delays_copies": before(FAILOVER, "if (!continues_lineage) held_.clear();",
+                                            "settled_ = context_.now + settling_time;"),
+    "members_compared_by_count": before(
+        FAILOVER, "if (std::ranges::is_permutation(",
+        "if (former.members.size() == head_.members.size()) return;"),
+    "new_input_drops_partial_copies": instead(WARM_UP, "!next->leavers.empty()", "true"),
+    "lagging_copies_unreported": instead(FAILOVER, "context_.now < overdue_", "true"),
+    "budget_ignored": instead(FAILOVER, "used + needed > *budget", "false"),
+    "budget_without_own_groups": instead(FAILOVER, "size_of(groups_of(head_, self_))", "0"),
+    "budget_without_plan": instead(FAILOVER, "size_of(planned)", "0"),
+    "restore_beside_copies": instead(COPIES, "needs_room_ || !group->has_lineage(lineage)",
+                                     "!group->has_lineage(lineage)"),
+    "reads_untested": unless(MAIN, "read_probe_.advance();"),
+    "unreading_worker_ready": instead(
+        MAIN, 'shared.first_problem({"restore_overdue", "objects_unreadable"})',
+        'shared.first_problem({"restore_overdue"})'),
+    "unreading_worker_admitted": instead(MAIN, "read_probe_.has_failed()", "false"),
+    "only_oldest_object_tested": unless(MAIN, "read_probe_.retest(failed.key);"),
+    "one_object_fails_test": instead(PROBE, "context_.now >= repaired_by_", "true"),
+    "one_object_never_fails_test": instead(PROBE, "repair_periods * context_.read_period()",
+                                           "std::chrono::hours(1)"),
+    "test_tells_no_owner": unless(PROBE, "tell_owners_of_loss(transport_, head_, suspect_);"),
 }
 
 SUBJECT = UnitTests("include/stream/detail/{}", BUGS, "tests/stream/*/warm_up_*test.cpp")

@@ -30,6 +30,18 @@ struct calm_job {
         w.run_for(4s);
     }
     stream::checkpointer_status status(std::size_t run) { return w.checkpointer_of(run).status(); }
+    /// The input ends by itself, and changes no member.
+    void rescale_for_new_input() {
+        const std::uint64_t generation = w.stored().generation;
+        w.add_input(0, "file of " + std::to_string(generation));
+        w.await(20s, "no rescale", [&] { return w.stored().generation > generation; });
+        settle(w);
+    }
+    /// Oldest first.
+    std::string key_of_object(std::ptrdiff_t index) const {
+        const auto& objects = w.stored().latest().objects;
+        return w.around.judge.keys.of_object(std::next(objects.begin(), index)->first);
+    }
 };
 
 TEST_CASE_FIXTURE(calm_job, "a job commits while a joiner warms up, and all workers show that") {
@@ -143,6 +155,44 @@ TEST_CASE_FIXTURE(calm_job, "a worker that stops during another's last epoch sta
     CHECK(w.around.reads == w.around.records());
 }
 
+TEST_CASE_FIXTURE(calm_job, "workers that stop during a last epoch hand over only if one stays") {
+    run(3);
+    const std::uint64_t generation = w.stored().generation;
+    const world::run_list members = w.members();
+    w.strike(members[2], health::leaving);
+    w.around.snapshot_time = 600ms;
+    w.await(5s, "no warm-up", [&] { return w.seen["logged warm_up"] > 3; });
+    w.await_commit(2s);
+    w.run_for(300ms);
+    w.strike(members[0], health::leaving);
+    w.strike(members[1], health::leaving);
+    SUBCASE("none does") {
+        w.await(5s, "they go on", [&] { return w.have_all_exited(); });
+        CHECK(w.stored().generation == generation);
+    }
+    SUBCASE("a standby does") {
+        followers.max_lag = 6;
+        w.start();
+        CHECK_NOTHROW(settle(w, 20s));
+    }
+    CHECK(w.seen["logged stopped_uncommitted"] == 0);
+}
+
+TEST_CASE("if all workers stop in turn, the last does not begin a generation alone") {
+    for (millis pause = 300ms; pause < 1s; pause += 100ms) {
+        calm_job job;
+        job.run(3);
+        job.followers.stuck = {0, 1, 2};
+        const std::uint64_t generation = job.w.stored().generation;
+        for (const std::size_t run : job.w.members()) {
+            job.w.strike(run, health::leaving);
+            job.w.run_for(pause);
+        }
+        job.w.await(5s, "they go on", [&] { return job.w.have_all_exited(); });
+        CHECK_MESSAGE(job.w.stored().generation == generation, pause.count());
+    }
+}
+
 TEST_CASE_FIXTURE(calm_job, "the warm-up for a stop outlasts a passing fault") {
     run(1);
     start_stuck_worker();
@@ -230,6 +280,185 @@ TEST_CASE_FIXTURE(calm_job, "failover copies begin in a settled generation, and 
     followers.max_lag = 6;
     w.strike(1, health::dead);
     CHECK_NOTHROW(settle(w));
+}
+
+TEST_CASE_FIXTURE(calm_job, "only a change of members delays failover copies") {
+    w.options.has_failover_copies = true;
+    run(2);
+    for (int count = 0; count < 3; ++count) {
+        rescale_for_new_input();
+        w.run_for(10s);
+    }
+    CHECK(status(0).copied_groups == 3);
+
+    start_stuck_worker();
+    w.run_for(30s);
+    w.strike(1, health::leaving);
+    w.run_for(2s);
+    followers.stuck.clear();
+    settle(w);
+    w.run_for(20s);
+    CHECK(status(2).copied_groups == 0);
+}
+
+TEST_CASE_FIXTURE(calm_job, "the first load of failover copies goes on through new inputs") {
+    w.options.has_failover_copies = true;
+    w.options.object_bytes = 512;
+    run(2);
+    followers.pace = 1;
+    w.await(30s, "no copies begin", [&] { return status(0).copied_groups == 3; });
+    w.await(5s, "no copy is loaded", [&] { return status(0).copy_lag_bytes < 8000; });
+    followers.stuck = {0};
+    REQUIRE(status(0).copy_lag_bytes > 3000);
+    rescale_for_new_input();
+
+    // Its next catch-up begins while another plan is announced.
+    followers.stuck = {0, 1};
+    w.around.snapshot_time = 2s;
+    w.add_input(0, "another file");
+    w.await(30s, "no plan", [&] { return !status(0).planned_members.empty(); });
+    followers.stuck.clear();
+    w.await(1s, "no copies go on", [&] { return status(0).copied_groups == 3; });
+    CHECK(status(0).copy_lag_bytes < 9000);
+}
+
+TEST_CASE_FIXTURE(calm_job, "failover copies that lag for longer than the timeout are a problem") {
+    w.options.has_failover_copies = true;
+    w.options.warm_up_timeout = 40s;
+    run(2);
+    followers.stuck = {0};
+    w.run_for(60s);
+    CHECK(w.seen["logged copies_missing"] == 0);
+    w.run_for(10s);
+    CHECK(has_problem(w, 0, "copies_missing"));
+    CHECK(status(1).problems.empty());
+
+    followers.stuck = {1};
+    w.run_for(43s);
+    CHECK(status(0).problems.empty());
+    CHECK(has_problem(w, 1, "copies_missing"));
+    CHECK(status(1).unready_cause.empty());
+}
+
+TEST_CASE_FIXTURE(calm_job, "a member skips the failover copies that exceed its budget") {
+    limit_disks(w, 10);
+    run(3, 12);
+    w.run_for(30s);
+    REQUIRE(status(0).copied_groups != 0);
+    w.strike(2, health::dead);
+    settle(w);
+    CHECK_NOTHROW(w.run_for(35s));
+    CHECK(status(0).copied_groups < 6);
+    CHECK(has_problem(w, 0, "copies_missing"));
+    CHECK(status(0).unready_cause.empty());
+
+    w.start(2);
+    settle(w);
+    w.run_for(35s);
+    CHECK(status(0).copied_groups == 3);
+    CHECK(status(0).problems.empty());
+}
+
+TEST_CASE_FIXTURE(calm_job, "failover copies make room for a restore and for a warm-up") {
+    limit_disks(w, 12);
+    run(3, 24);
+    w.run_for(30s);
+    REQUIRE(status(0).copied_groups != 0);
+    SUBCASE("a restore") { w.strike(w.members().back(), health::dead); }
+    SUBCASE("a warm-up") { w.strike(w.members().back(), health::leaving); }
+    CHECK_NOTHROW(settle(w));
+}
+
+TEST_CASE_FIXTURE(calm_job, "the budget for failover copies does not limit a warm-up") {
+    w.options.has_failover_copies = true;
+    w.options.failover_budget_bytes = 0;
+    run(2);
+    followers.max_lag = 6;
+    w.strike(1, health::leaving);
+    CHECK_NOTHROW(settle(w, 10s));
+}
+
+TEST_CASE_FIXTURE(calm_job, "a worker that cannot read objects is unready, and stays out") {
+    w.options.warm_up_timeout = 5s;
+    SUBCASE("with warm-up") {}
+    SUBCASE("without") { w.options.warm_up_timeout.reset(); }
+    run(2);
+    const std::uint64_t generation = w.stored().generation;
+    start_without_objects(w, 21s);
+    w.run_for(20s);
+    CHECK(w.stored().generation == generation);
+    CHECK(status(2).unready_cause.starts_with("this worker stays out of new generations"));
+    CHECK(has_problem(w, 2, "objects_unreadable"));
+
+    w.run_for(2s);
+    settle(w, 10s);
+    CHECK(status(2).problems.empty());
+}
+
+TEST_CASE_FIXTURE(calm_job, "a worker that can read only new objects is unready") {
+    w.options.interval = 5s; // so that the old ones stay
+    run(1);
+    const std::string first_epoch = w.around.judge.keys.of_epoch({1, 1});
+    w.is_unreadable = [first_epoch](std::size_t run, const std::string& key) {
+        return run == 1 && key.starts_with(first_epoch);
+    };
+    w.start();
+    for (int second = 0; second < 20; ++second) {
+        w.run_for(1s);
+        REQUIRE(has_problem(w, 1, "objects_unreadable"));
+    }
+}
+
+TEST_CASE_FIXTURE(calm_job, "a worker is unready if it cannot read one object that its owner can") {
+    w.around.has_lost_objects = true;
+    w.options.interval = 5min; // so that the object stays
+    run(1);
+    const std::string key = key_of_object(7); // of a group that moves
+    w.is_unreadable = [key](std::size_t run, const std::string& it) {
+        return run == 1 && it == key;
+    };
+    w.start();
+    w.run_for(70s);
+    CHECK(status(1).unready_cause.find(key) != std::string::npos);
+    CHECK(w.stored().generation == 1);
+}
+
+TEST_CASE_FIXTURE(calm_job, "an object that is lost for all workers makes none unready") {
+    w.options.verify_interval = 1h;
+    w.options.interval = 5s; // so that no compaction reads it
+    run(1);
+    w.around.has_lost_objects = true;
+    const std::string key = key_of_object(0);
+    SUBCASE("it is missing") { w.store.lose(key, forever); }
+    SUBCASE("its reads fail") {
+        w.is_unreadable = [key](std::size_t, const std::string& it) { return it == key; };
+    }
+    w.start();
+    settle(w);
+    w.run_for(20s);
+    CHECK(w.seen["logged objects_unreadable"] == 0);
+}
+
+TEST_CASE_FIXTURE(calm_job, "a standby has the owners repair the objects that nobody can read") {
+    w.options.verify_interval = 1h;
+    w.options.interval = 5s; // so that no compaction reads them
+    w.options.warm_up_timeout.reset();
+    run(1);
+    w.around.has_lost_objects = true;
+    w.is_unreadable = [lost = std::set{key_of_object(0), key_of_object(1)}](
+                          std::size_t, const std::string& key) { return lost.contains(key); };
+    w.start();
+    CHECK_NOTHROW(settle(w, 40s));
+    CHECK(w.stored().generation == 2);
+}
+
+TEST_CASE_FIXTURE(calm_job, "a worker that cannot read objects may take over an abandoned job") {
+    run(1);
+    const std::size_t newcomer = start_without_objects(w);
+    w.run_for(2s);
+    w.strike(0, health::dead);
+    w.run_for(15s);
+    CHECK(w.members() == world::run_list{newcomer});
 }
 
 TEST_CASE_FIXTURE(calm_job, "a plan interrupts the first load of failover copies") {

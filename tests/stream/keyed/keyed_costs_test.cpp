@@ -232,6 +232,32 @@ TEST_CASE("is_full counts the nodes of sets, in new values and in decoded ones")
     }
 }
 
+TEST_CASE_FIXTURE(counted, "is_full leaves out the decoding of the largest value, and no more") {
+    constexpr std::uint32_t stored = 30'000; // above the limit once they are decoded
+    const auto sets = state.table<int, number_set>(1);
+    for (const int key : {0, 1})
+        for (std::uint32_t number = 0; number < stored; ++number)
+            sets.update(0, key).insert(number);
+    run_epoch(state);
+
+    std::uint32_t next = stored;
+    for (int epoch_count = 0; epoch_count < 2; ++epoch_count) {
+        const auto add_ten = [&](int /*count*/) {
+            for (int left = 10; left > 0; --left) sets.update(0, 0).insert(next++);
+        };
+        const std::size_t node_bytes = changes_until_full(state, add_ten) * 10 * 40;
+        CHECK(node_bytes > max_pending_bytes / 2);
+        CHECK(node_bytes < max_pending_bytes);
+        run_epoch(state);
+    }
+    CHECK(changes_until_full(state, [&](int key) { sets.update(0, key % 2); }) <= 3);
+
+    run_epoch(state);
+    const auto texts = state.table<int, std::string>(2);
+    const auto add_text = [&](int key) { texts.put(0, key, std::string(10'000, 'v')); };
+    CHECK(changes_until_full(state, add_text) * 10'000 < max_pending_bytes * 11 / 10);
+}
+
 TEST_CASE_FIXTURE(counted, "a plain value counts as its bytes and a small overhead") {
     constexpr std::size_t key_bytes = 5, overhead = sizeof(std::string) + 56 + key_bytes;
     const auto numbers = state.table<int, std::uint64_t>(1);

@@ -5,6 +5,7 @@
 #include "janitor.hpp"
 #include "leader.hpp"
 #include "member.hpp"
+#include "read_probe.hpp"
 #include "recovery.hpp"
 #include "restore_timer.hpp"
 #include "store_probe.hpp"
@@ -38,7 +39,7 @@ class coordinator {
 public:
     coordinator(const gossip::config& settings, std::uint64_t seed, checkpointer_options options,
                 summary_codec codec)
-        : shared{std::move(options), codec}, peers(shared, settings, seed) {}
+        : shared{std::move(options), std::move(codec)}, peers(shared, settings, seed) {}
     coordinator(const coordinator&) = delete;
     coordinator& operator=(const coordinator&) = delete;
 
@@ -68,6 +69,7 @@ public:
         peers.messages.clear();
         if (final_event) return;
         if (link.is_readable()) probe_.advance(head_.generation);
+        if (head_.sequence != 0) read_probe_.advance();
         if (probe_.has_verdict()) recovery_->advance();
         if (link.can_write()) write_head();
         if (link.is_readable() && shared.inputs.awaits_head_of(epoch)) link.hurry();
@@ -98,13 +100,8 @@ public:
     void stop(std::string error) {
         if (final_event) return;
         const bool is_uncommitted = has_dropped_work_ || has_uncommitted_work();
-        if (is_uncommitted)
-            shared.log(true, "stopped_uncommitted",
-                       "this worker stops without a last commit: the input after epoch " +
-                           std::to_string(epoch) + " is replayed");
-        if (!shared.inputs.to_add().empty() && head_.sequence != 0 && error.empty())
-            shared.log(true, "stopped_uncommitted",
-                       "this worker stops before it has added " + new_inputs_text(shared));
+        if (is_uncommitted) diagnostics_.log_replay_after(epoch);
+        if (error.empty()) diagnostics_.log_unadded_inputs();
         final_event = checkpoint_stopped{std::move(error), is_uncommitted};
     }
 
@@ -115,7 +112,8 @@ public:
     std::string unready_cause() const {
         std::string cause = shared.first_problem(
             {"commit_lost", "commit_lost_elsewhere", "store_unsupported", "store_unwritable"});
-        if (cause.empty() && !as_member) cause = shared.first_problem({"restore_overdue"});
+        if (cause.empty() && !as_member)
+            cause = shared.first_problem({"restore_overdue", "objects_unreadable"});
         if (cause.empty() && !probe_.has_verdict() && !final_event)
             cause = "this worker has yet to write to the store";
         if (cause.empty() && !final_event && copies.awaits_admission())
@@ -220,9 +218,10 @@ private:
         promised_until_ = shared.now + 3 * shared.options.roll_call + 2 * link.latency();
     }
     /// Nobody has warmed up for a stop that comes during a last epoch, so it waits for the next.
+    /// The plan that keeps this worker may be outdated, so the roll call has the last word.
     bool defers_stop() const {
         return as_member && as_member->known().last_epoch() != 0 && copies.is_kept_by_plan() &&
-               shared.now < stop_deadline_;
+               shared.now < stop_deadline_ && !recovery_->has_found_too_few();
     }
     bool may_stop() {
         if (link.has_lost_commit()) return true;
@@ -252,16 +251,19 @@ private:
     }
 
     // Messages
+    bool can_read() const {
+        if (!link.is_readable()) return false;
+        if (as_member) return as_member->download_failing_for() <= restore_timeout_ / 2;
+        // A job that stands still has nothing to lose, and may not need those objects from it.
+        return !read_probe_.has_failed() || link.unchanged_for() > shared.options.head_timeout;
+    }
     call reply_to(const call& question) const {
         const bool is_extended = (question.value & capability::extended_calls) != 0;
         // A caller of release 0.5 cannot tell a slow restore from a hung one.
         const bool is_hung = restore.ignored_for() > restore_timeout_ / 2 ||
                              (restore.is_running() && restore.elapsed() > restore_timeout_ &&
                               !(is_extended && as_member));
-        const bool can_read =
-            link.is_readable() &&
-            !(as_member && as_member->download_failing_for() > restore_timeout_ / 2);
-        const bool is_ready = can_read && probe_.can_write() && !is_hung && !final_event;
+        const bool is_ready = can_read() && probe_.can_write() && !is_hung && !final_event;
         const bool leaves = shared.is_stopping && !defers_stop();
         call reply{is_ready && !leaves ? call::kind::ready : call::kind::not_ready, question.number,
                    as_member ? 0 : ms_of(shared.now - standby_since_)};
@@ -270,7 +272,7 @@ private:
                            .summary_fields = shared.codec.fields,
                            .restore_ms = ms_of(restore.elapsed()),
                            .is_loading = restore.is_loading(),
-                           .is_stopping = is_ready && leaves,
+                           .is_stopping = is_ready && shared.is_stopping,
                            .awaits_lost_object = as_member && as_member->awaits_lost_object()};
         return reply;
     }
@@ -331,7 +333,8 @@ private:
             return;
         }
         if (done.key == shared.keys.of_probe()) return on_probe(done);
-        if (done.result.outcome > storage::outcome::conflict) probe_.retest();
+        if (read_probe_.awaits(done)) return read_probe_.answered(done);
+        if (done.result.outcome > storage::outcome::conflict) retest_after(done);
         if (done.lane == request::purpose::head) {
             if (const std::optional<head> former = link.answered(done)) {
                 if (done.what == request::kind::put) announce_head(*former);
@@ -345,6 +348,11 @@ private:
         } else if (as_member) {
             as_member->answered(std::move(done));
         }
+    }
+    void retest_after(const request& failed) {
+        probe_.retest();
+        const bool is_running = as_member && as_member->phase() == checkpointer_phase::running;
+        if (failed.what == request::kind::get && !is_running) read_probe_.retest(failed.key);
     }
     void on_probe(const request& done) {
         probe_.answered(done);
@@ -418,11 +426,7 @@ private:
         search();
         for (auto& [from, received] : std::exchange(early_, {}))
             peers.messages.emplace_front(from, std::move(received));
-        shared.log(false, "generation",
-                   "generation " + std::to_string(head_.generation) + " (" + head_.cause +
-                       ") is at epoch " + std::to_string(head_.epoch) +
-                       ", members: " + std::to_string(head_.members.size()) +
-                       (as_member ? "" : "; this worker stands by"));
+        diagnostics_.log_generation();
     }
 
     // Writing the head
@@ -479,6 +483,7 @@ private:
     const head& head_ = link.current();
     epoch_timer timer_{shared, link};
     store_probe probe_{shared};
+    read_probe read_probe_{shared, peers, link};
     janitor janitor_{shared};
     diagnostics diagnostics_{shared, peers, link};
     std::optional<recovery> recovery_; ///< from the first turn on

@@ -19,6 +19,7 @@ struct catch_up {
     std::uint64_t generation = 0;
     std::uint64_t lineage = 0;
     std::map<std::uint32_t, checkpoint_journal> journals = {};
+    bool has_budget = false; ///< there may be no room for other groups beside these
 };
 using copy_event = std::variant<catch_up, checkpoint_part>;
 

@@ -12,6 +12,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <span>
@@ -27,9 +28,9 @@ using summary_bytes = std::vector<std::byte>;
 /// What the core needs to know of the program's summary type.
 struct summary_codec {
     /// Throws if a summary has another type, or a field that this program lacks.
-    summary_bytes (*merge)(std::span<const summary_bytes* const>) = nullptr;
+    std::function<summary_bytes(std::span<const summary_bytes* const>)> merge;
     /// Whether a summary can be decoded if such fields are skipped.
-    bool (*is_readable)(const summary_bytes&) = nullptr;
+    std::function<bool(const summary_bytes&)> is_readable;
     /// The number of fields, nested ones included. It grows when a program adds one.
     std::uint32_t fields = 0;
 };

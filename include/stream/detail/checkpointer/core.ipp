@@ -22,7 +22,7 @@ class core_impl final : public core, copy_source {
 public:
     core_impl(const gossip::config& settings, std::uint64_t seed, checkpointer_options options,
               summary_codec codec)
-        : worker_(settings, seed, std::move(options), codec) {}
+        : worker_(settings, seed, std::move(options), std::move(codec)) {}
 
     std::optional<member::event> poll() override {
         if (worker_.final_event)
@@ -244,7 +244,7 @@ std::unique_ptr<core> core::make(gossip::config settings, std::uint64_t seed,
     settings.state_name = "checkpointer of " + options.job;
     settings.max_messages = 1;
     settings.dissemination = settings.repair = false;
-    return std::make_unique<core_impl>(settings, seed, std::move(options), codec);
+    return std::make_unique<core_impl>(settings, seed, std::move(options), std::move(codec));
 }
 
 } // namespace joinery::stream::detail::checkpointing

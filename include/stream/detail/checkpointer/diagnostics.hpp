@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "features.hpp"
 #include "head_link.hpp"
 #include "transport.hpp"
 
@@ -76,6 +77,24 @@ public:
         context_.report("members_unreachable",
                         "the job " + context_.options.job +
                             " goes on in the store, but no member answers this worker: " + advice);
+    }
+
+    void log_generation() {
+        context_.log(false, "generation",
+                     "generation " + std::to_string(head_.generation) + " (" + head_.cause +
+                         ") is at epoch " + std::to_string(head_.epoch) +
+                         ", members: " + std::to_string(head_.members.size()) +
+                         (head_.is_member(transport_.self.id) ? "" : "; this worker stands by"));
+    }
+    void log_replay_after(std::uint64_t epoch) {
+        context_.log(true, "stopped_uncommitted",
+                     "this worker stops without a last commit: the input after epoch " +
+                         std::to_string(epoch) + " is replayed");
+    }
+    void log_unadded_inputs() {
+        if (context_.inputs.to_add().empty() || head_.sequence == 0) return;
+        context_.log(true, "stopped_uncommitted",
+                     "this worker stops before it has added " + new_inputs_text(context_));
     }
 
     void on_failure(const notice& known, std::string reason) {

@@ -15,6 +15,17 @@
 
 namespace joinery::stream::detail::checkpointing {
 
+/// The owners still have the state, so they can repair it.
+inline void tell_owners_of_loss(transport& peers, const head& current, const object_name& name) {
+    std::set<std::uint32_t> owners;
+    manifest::for_each_extent(current.latest(), [&](std::uint32_t group, const extent& each) {
+        if (each.object == name) owners.insert(current.owners.at(group));
+    });
+    owners.erase(nobody);
+    for (const std::uint32_t owner : owners)
+        peers.send(current.members.at(owner).id, {.what = call::kind::lost_object, .object = name});
+}
+
 /// Reads the journals of other members' groups during one generation, one catch-up at a time.
 ///
 /// Invariant  nothing is pinned for a follower. If bytes that it awaits move, it finds them again
@@ -33,6 +44,9 @@ public:
     bool has_caught_up(std::uint32_t group) const {
         return fetch_ && ranges_.contains(group) && !skipped_.contains(group) &&
                fetch_->unpolled_bytes(group) == 0;
+    }
+    bool is_current(std::uint32_t group) const {
+        return has_caught_up(group) || lag_of(group) == 0;
     }
     /// The committed bytes that the copy of a group has yet to play.
     std::uint64_t lag_of(std::uint32_t group) const {
@@ -55,6 +69,7 @@ public:
     /// Begins a catch-up to the present head. Precondition: !is_fetching().
     catch_up begin(const group_set& groups, std::uint64_t lineage) {
         catch_up next{head_.generation, lineage};
+        next.has_budget = context_.options.failover_budget_bytes.has_value();
         std::map<std::uint32_t, range> ranges;
         for (const auto& [group, journal] : head_.latest().journals) {
             if (!groups.contains(group)) continue;
@@ -122,17 +137,10 @@ private:
         std::uint64_t from = 0, to = 0;
     };
 
-    /// The owners still have the state, so they can repair it.
     void on_lost(const object_name& name) {
         lost_.push_back(name);
         if (fetch_) skip(fetch_->groups_in(name));
-        std::set<std::uint32_t> owners;
-        manifest::for_each_extent(head_.latest(), [&](std::uint32_t group, const extent& each) {
-            if (each.object == name) owners.insert(head_.owners.at(group));
-        });
-        for (const std::uint32_t owner : owners)
-            transport_.send(head_.members.at(owner).id,
-                            {.what = call::kind::lost_object, .object = name});
+        tell_owners_of_loss(transport_, head_, name);
     }
 
     context& context_;

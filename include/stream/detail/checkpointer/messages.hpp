@@ -141,7 +141,7 @@ struct worker_state {
     std::uint32_t summary_fields = 0;
     std::uint64_t restore_ms = 0;    ///< how long its restore took, or has taken so far
     bool is_loading = false;         ///< its processor has polled a restore and not confirmed it
-    bool is_stopping = false;        ///< it would be ready otherwise
+    bool is_stopping = false;        ///< it is ready only while it defers that stop
     bool awaits_lost_object = false; ///< so its restore may never end
 
     void write(wire::writer& w) const {

@@ -77,6 +77,7 @@ public:
         if (reason().empty()) {
             call_.reset();
             next_call_ = yield_until_ = never;
+            has_found_too_few_ = false;
             context_.resolve("commit_lost_elsewhere");
             return context_.resolve("too_few_workers");
         }
@@ -88,6 +89,8 @@ public:
         if (call_) call_->advance();
     }
 
+    /// Whether a next generation is due, and too few workers have been found to stay for it.
+    bool has_found_too_few() const { return has_found_too_few_; }
     bool has_replies() const { return call_ && call_->is_over(); }
     /// The head that follows from the roll call: the next generation, or more time for a restore.
     std::optional<head> successor(const call& own_reply, const rescale_plan* planned) {
@@ -103,7 +106,8 @@ public:
         }
 
         std::vector<member_record> members = chosen.members();
-        if (!are_enough(members.size()) || yields()) return std::nullopt;
+        if (!are_enough((std::min)(members.size(), call_->count_staying())) || yields())
+            return std::nullopt;
         const bool is_retry = !(head_.awaits_rescale() && head_.has_new_input()) &&
                               members.size() == head_.members.size() && keeps_all(members);
         const time_point earliest =
@@ -196,6 +200,7 @@ private:
     }
     bool are_enough(std::size_t workers) {
         if (workers >= context_.options.min_members) return true;
+        has_found_too_few_ = true;
         if (!context_.is_stopping)
             context_.report("too_few_workers",
                             "a generation needs " + std::to_string(context_.options.min_members) +
@@ -283,6 +288,7 @@ private:
     std::string failure_;
     time_point next_call_ = never, yield_until_ = never;
     std::optional<roll_call> call_;
+    bool has_found_too_few_ = false;
 };
 
 } // namespace joinery::stream::detail::checkpointing

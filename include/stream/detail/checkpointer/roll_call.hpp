@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <cassert>
+#include <cstddef>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -58,6 +59,13 @@ public:
     /// A worker with a newer head is not eligible. If it has this store, the caller's write fails.
     bool is_eligible(const reply& it) const {
         return it.is_ready && store_of(it) >= store_match::unproven;
+    }
+    /// The eligible workers, without those that only defer their stop.
+    std::size_t count_staying() const {
+        const auto stays = [&](const auto& each) {
+            return is_eligible(each.second) && !each.second.is_stopping();
+        };
+        return static_cast<std::size_t>(std::ranges::count_if(replies_, stays));
     }
     /// Whether a worker that is no member has proved its store, and stood by for the head's delay
     /// and for `least`.

@@ -14,6 +14,7 @@
 #include <type_traits>
 #include <utility>
 #include <variant>
+#include <vector>
 
 namespace joinery::stream::detail::checkpointing {
 
@@ -48,10 +49,26 @@ class summaries {
     static constexpr bool is_unused = std::same_as<Summary, std::monostate>;
     static_assert(is_unused || crdt::join_semilattice<Summary>,
                   "a summary is a CRDT, or a struct of them");
+    /// A consumer derives its summaries from its tables, so it can do without the stored ones.
+    static constexpr bool is_derived = requires(Summary& it) { it.note_skipped_fields(); };
 
 public:
     static summary_codec functions() {
         return {&merge, &is_readable, field_count<Summary>::value()};
+    }
+
+    /// The summaries for which `is_dropped` holds count as empty, whatever their type.
+    static summary_codec functions_without(auto is_dropped) {
+        const auto merge_others = [=](std::span<const summary_bytes* const> all) {
+            std::vector<const summary_bytes*> others;
+            for (const summary_bytes* each : all)
+                if (!is_dropped(*each)) others.push_back(each);
+            return merge(others);
+        };
+        const auto can_read = [=](const summary_bytes& stored) {
+            return is_dropped(stored) || is_readable(stored);
+        };
+        return {merge_others, can_read, field_count<Summary>::value()};
     }
 
     static summary_bytes merge(std::span<const summary_bytes* const> all) {
@@ -72,36 +89,33 @@ public:
 
     static checkpoint_restore<Summary> decode(checkpoint_restore<summary_bytes>&& of) {
         std::map<std::uint32_t, Summary> values;
-        for (const auto& [group, value] : of.summaries) values[group] = value_of(value);
-        return {of.generation,
-                of.epoch,
-                std::move(of.members),
-                of.self,
-                std::move(of.owners),
-                std::move(of.input_owners),
-                std::move(of.groups),
-                std::move(of.inputs),
-                std::move(values),
-                of.watermark,
-                known_fields_of(of.summary).value(),
-                of.token,
-                of.is_after_end,
-                of.last_watermark,
-                std::move(of.journals),
-                std::move(of.input_groups)};
+        if constexpr (!is_derived)
+            for (const auto& [group, value] : of.summaries) values[group] = value_of(value);
+        return {of.generation,          of.epoch,
+                std::move(of.members),  of.self,
+                std::move(of.owners),   std::move(of.input_owners),
+                std::move(of.groups),   std::move(of.inputs),
+                std::move(values),      of.watermark,
+                accepted(of.summary),   of.token,
+                of.is_after_end,        of.last_watermark,
+                std::move(of.journals), std::move(of.input_groups)};
     }
     static checkpoint_committed<Summary> decode(checkpoint_committed<summary_bytes>&& of) {
-        return {of.generation, of.epoch, of.kind, of.watermark,
-                known_fields_of(of.summary).value()};
+        return {of.generation, of.epoch, of.kind, of.watermark, accepted(of.summary)};
     }
     static checkpoint_finished<Summary> decode(checkpoint_finished<summary_bytes>&& of) {
-        return {of.epoch, known_fields_of(of.summary).value()};
+        return {of.epoch, accepted(of.summary)};
     }
     static auto decode(auto without_summary) { return without_summary; }
 
 private:
     static bool is_readable(const summary_bytes& stored) {
         return known_fields_of(stored).has_value();
+    }
+    /// Of a summary that the core has accepted. Only a dropped one can be unreadable.
+    static Summary accepted(const summary_bytes& stored) {
+        if constexpr (is_derived) return known_fields_of(stored).value_or(Summary{});
+        return known_fields_of(stored).value();
     }
     static std::optional<Summary> known_fields_of(const summary_bytes& stored) {
         if (stored.empty()) return Summary{};
@@ -122,6 +136,8 @@ private:
         if (stored.empty()) return {};
         if constexpr (is_unused)
             throw std::invalid_argument("this program has none");
+        else if constexpr (is_derived)
+            return Summary::from_bytes(stored);
         else
             return wire::decode<Summary>(stored);
     }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "announced_plan.hpp"
+#include "failover_copies.hpp"
 #include "follower.hpp"
 #include "head_link.hpp"
 #include "lineage.hpp"
@@ -64,6 +65,7 @@ public:
         if (is_new) enter_generation(former, known_epoch);
         if (is_new || (head_.has_ties() && head_.inputs != former.inputs)) predict();
         if (reader) reader->on_head();
+        failover_.on_head();
         is_due_ = true;
     }
     void on_plan(crdt::replica_id from, const call& received) {
@@ -93,23 +95,19 @@ public:
         if (!needs_catch_up()) return std::nullopt;
         is_due_ = false;
         began_ = context_.now;
-        followed_groups_ = wanted_groups();
+        followed_groups_ = failover_.add_to(planned_groups_, !awaits_move());
         return reader->begin(followed_groups_, lineage_.of(head_.generation));
     }
 
 private:
-    /// During a rollout, each generation would load other failover copies.
-    static constexpr std::chrono::seconds settling_time{30};
     /// A restore that follows a catch-up takes about as long as that did.
     static constexpr std::chrono::seconds quick_catch_up{1};
     /// So that the leader finds all warm at once, although single catch-ups are slow.
     static constexpr std::chrono::seconds stays_warm{5};
 
     void enter_generation(const head& former, std::uint64_t known_epoch) {
-        held_groups_.merge(groups_of(former, transport_.self.id));
-        if (!lineage_.on_generation(former, known_epoch, head_)) held_groups_.clear();
+        failover_.on_generation(former, lineage_.on_generation(former, known_epoch, head_));
         reader.emplace(context_, transport_, head_);
-        settled_ = context_.now + settling_time;
         planned_members_.clear();
         followed_groups_.clear();
         began_.reset();
@@ -122,40 +120,31 @@ private:
         // A first load of other groups must not hold the plan up.
         group_set postponed;
         for (const std::uint32_t group : followed_groups_)
-            if (!planned_groups_.contains(group) && !held_groups_.contains(group))
+            if (!planned_groups_.contains(group) && !failover_.holds(group))
                 postponed.insert(group);
         for (const std::uint32_t group : postponed) followed_groups_.erase(group);
         reader->skip(postponed);
     }
     void predict() {
-        const crdt::replica_id self = transport_.self.id;
-        planned_groups_ = groups_gained(head_, planned_members_, self);
+        planned_groups_ = groups_gained(head_, planned_members_, transport_.self.id);
         warm_until_ = planned_groups_.empty() ? never : at_once;
         is_due_ = true;
-        failover_groups_.clear();
-        if (!context_.options.has_failover_copies) return;
-        for (std::uint32_t lost = 0; lost < head_.members.size(); ++lost) {
-            const rescale_plan loss{.leavers = {lost}};
-            failover_groups_.merge(groups_gained(head_, loss.members_after(head_), self));
-        }
+        failover_.predict();
     }
 
     /// A worker on standby keeps what it has until a plan says what it needs.
     bool needs_catch_up() const {
         return is_due_ && (head_.is_member(transport_.self.id) || !planned_groups_.empty());
     }
-    group_set wanted_groups() const {
-        const bool is_settled = planned_members_.empty() && context_.now >= settled_;
-        group_set groups = planned_groups_;
-        for (const std::uint32_t group : failover_groups_)
-            if (is_settled || held_groups_.contains(group)) groups.insert(group);
-        return groups;
+    /// Whether a plan changes the members, or this worker's groups. One for new inputs may not.
+    bool awaits_move() const {
+        const rescale_plan* next = plan_.get();
+        if (next == nullptr) return false;
+        return !next->leavers.empty() || !next->joiners.empty() || !planned_groups_.empty();
     }
     void finish_catch_up(const follower& done, duration time) {
-        held_groups_ = followed_groups_;
-        const auto is_current = [&](std::uint32_t group) {
-            return done.has_caught_up(group) || done.lag_of(group) == 0;
-        };
+        failover_.on_catch_up(followed_groups_, done);
+        const auto is_current = [&](std::uint32_t group) { return done.is_current(group); };
         if (time < quick_catch_up + 2 * link_.latency() &&
             std::ranges::all_of(planned_groups_, is_current))
             warm_until_ = (std::max)(warm_until_, context_.now + stays_warm);
@@ -180,14 +169,14 @@ private:
     const head& head_ = link_.current();
     lineage lineage_;
     announced_plan plan_{context_, transport_, head_};
+    failover_copies failover_{context_, head_, transport_.self.id};
     time_point admission_deadline_ = at_once;
     bool has_polled_ = false;
-    group_set held_groups_; ///< the state has loaded these
 
     // The present generation
-    time_point settled_ = never, warm_until_ = never;
+    time_point warm_until_ = never;
     std::vector<crdt::replica_id> planned_members_;
-    group_set planned_groups_, failover_groups_, followed_groups_;
+    group_set planned_groups_, followed_groups_;
     std::optional<time_point> began_; ///< of the open catch-up
     bool is_due_ = false;
 };

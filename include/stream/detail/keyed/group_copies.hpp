@@ -26,13 +26,15 @@ public:
     }
     /// Hands out the copy of a group, or else a group that is not loaded.
     std::unique_ptr<group_state> take(std::uint32_t id) {
-        auto found = groups_.extract(id);
-        return found ? std::move(found.mapped()) : std::make_unique<group_state>(store_, id);
+        if (auto found = groups_.extract(id)) return std::move(found.mapped());
+        needs_room_ = has_budget_;
+        return std::make_unique<group_state>(store_, id);
     }
-    /// Drops all copies that are not of this lineage.
+    /// Drops the copies that are not of this lineage; all, if a restore needs their room.
     void retain(std::uint64_t lineage) {
         for (const auto& [id, group] : groups_)
-            if (!group->has_lineage(lineage)) unwanted_.insert(id);
+            if (needs_room_ || !group->has_lineage(lineage)) unwanted_.insert(id);
+        needs_room_ = false;
         while (!unwanted_.empty()) drop_next();
     }
     void clear() { retain(0); }
@@ -48,9 +50,12 @@ public:
             copy.restore(journal, target.lineage);
             if (!copy.is_loaded()) missing_[id] = copy.played();
         }
+        has_budget_ = target.has_budget;
+        needs_room_ = false;
         return missing_;
     }
     void cancel_catch_up() {
+        if (!unwanted_.empty()) needs_room_ = has_budget_;
         unwanted_.clear();
         missing_.clear();
         playing_.reset();
@@ -78,6 +83,8 @@ private:
 
     local_store& store_;
     std::map<std::uint32_t, std::unique_ptr<group_state>> groups_;
+    bool has_budget_ = false;
+    bool needs_room_ = false; ///< the store has a group that the budget has not counted
 
     // The present catch-up
     std::set<std::uint32_t> unwanted_;

@@ -42,6 +42,16 @@ public:
         }
         return result;
     }
+    /// Measures a value that was just decoded. Returns by how much it exceeds its encoding.
+    std::size_t measure_decoded([[maybe_unused]] const Value& value,
+                                [[maybe_unused]] account& known) {
+        if constexpr (owns_memory) {
+            const std::size_t encoded_bytes = known.last.bytes;
+            measure(value, known);
+            return known.last.bytes - (std::min)(encoded_bytes, known.last.bytes);
+        }
+        return 0;
+    }
     /// Both must stay in their places until the next call of a function below.
     Value& watch(Value& value, [[maybe_unused]] account& known) {
         if constexpr (owns_memory) {

@@ -12,6 +12,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <stdexcept>
@@ -50,6 +51,9 @@ public:
           schema_(core, id),
           prefix_(1, static_cast<char>(id)),
           end_(1, static_cast<char>(id + 1)) {}
+
+    /// A restore empties the table in the groups for which this holds, whatever its stored type.
+    std::function<bool(std::uint32_t group)> is_obsolete;
 
     /// The bytes of a key, or of its first part. They hold until the next call.
     template <class Part = Key>
@@ -90,6 +94,17 @@ public:
         if (!bytes) return std::nullopt;
         return decoded(slot_of(group), key, *bytes).value;
     }
+    /// Whether the value has fields of a newer program beside it.
+    bool has_unknown_fields(std::uint32_t group, const std::string& key) {
+        if constexpr (std::is_same_v<typename codec::unknown, wire::unknown_members>) {
+            slot& entries = slot_of(group);
+            if (!entries.catalog.has_unknown_fields) return false;
+            if (const cell* changed = entries.cells.find(key)) return !changed->unknown.empty();
+            const auto bytes = find_sealed(group, key);
+            return bytes && !decoded(entries, key, *bytes).unknown.empty();
+        }
+        return false;
+    }
     /// The value for a change, and whether it is new.
     std::pair<Value&, bool> open(std::uint32_t group, const std::string& key) {
         slot& own = slot_of(group);
@@ -103,6 +118,8 @@ public:
             bytes ? decoded(own, key, *bytes) : cell{.sealed_size = erased ? erased.mapped() : 0};
         core_.open_memory += cell_memory + (bytes ? made.sealed_size : key.size());
         if (bytes) made.account = growth_.account_for(bytes->size(), made.unknown);
+        if (bytes && core_.is_large(bytes->size()))
+            core_.on_decoded(growth_.measure_decoded(made.value, made.account));
         return {watch(own.cells.add(key, std::move(made))), !bytes};
     }
     bool erase(std::uint32_t group, const std::string& key) {
@@ -143,14 +160,14 @@ public:
 
     // These two see no change since the last commit.
     std::optional<Value> find_committed(std::uint32_t group, const std::string& key) {
-        const slot& entries = slot_of(group);
+        const slot& entries = unwatched_slot_of(group);
         const auto bytes = core_.guarded([&] { return entries.group.find_committed(key); });
         if (!bytes) return std::nullopt;
         return decoded(entries, key, *bytes).value;
     }
     std::vector<std::pair<Key, Value>> scan_committed(std::uint32_t group, std::string_view from,
                                                       std::string_view to, std::size_t limit) {
-        const slot& entries = slot_of(group);
+        const slot& entries = unwatched_slot_of(group);
         // Decoding may call the store, which a visitor must not.
         std::vector<std::pair<std::string, std::string>> found;
         const auto collect = [&](const record& each) {
@@ -172,7 +189,8 @@ public:
         growth_.cancel();
         own.window.clear();
         own.last_read = {};
-        if (own.cells.empty() && own.erased.empty()) return own.cells.clear();
+        if (own.cells.empty() && own.erased.empty() && !own.catalog.is_replaced)
+            return own.cells.clear();
         schema_.complete(own.catalog, into);
         own.cells.for_each([&](std::string_view key, const cell& entry) {
             into.add({key, encoded(entry)}, entry.sealed_size);
@@ -218,12 +236,18 @@ private:
         node_memory + sizeof(cell) - (std::is_empty_v<account_type> ? 0 : sizeof(account_type));
 
     slot& slot_of(std::uint32_t group) {
+        if (group != core_.expected_group) core_.other_group = group;
+        return unwatched_slot_of(group);
+    }
+    slot& unwatched_slot_of(std::uint32_t group) {
         core_.require_restored("the use of a table");
         return group < slots_.size() && slots_[group] ? *slots_[group] : add_slot(group);
     }
     slot& add_slot(std::uint32_t group) {
         auto made = std::make_unique<slot>(slot{core_.group(group), prefix_});
-        made->catalog = schema_.check(made->group);
+        made->catalog = is_obsolete && is_obsolete(group)
+                            ? schema_.replace(made->group, made->erased)
+                            : schema_.check(made->group);
         if (group >= slots_.size()) slots_.resize(std::size_t{group} + 1);
         return *(slots_[group] = std::move(made));
     }

@@ -50,9 +50,21 @@ public:
     std::size_t open_memory = 0;      ///< the tables' estimate
     std::uint64_t writes = 0;         ///< counts the calls that may change a table
     bool checks_newer_values = false; ///< see keyed_state_options
+    /// The tables note in `other_group` each use of a group that is not the expected one.
+    std::uint32_t expected_group = 0, other_group = 0;
 
     bool is_restored() const { return phase_ == phase::running; }
-    bool is_full() const { return open_memory + layer_memory_ > max_pending_bytes_; }
+    /// Each epoch decodes a value again, so ending one frees nothing if a single value fills it.
+    /// The value that expands most therefore counts only with its encoding and its growth.
+    bool is_full() const {
+        const std::size_t pending = open_memory + layer_memory_;
+        return pending > max_pending_bytes_ && pending - max_pending_bytes_ > largest_expansion_;
+    }
+    /// Whether a value with this encoded size may take much of the limit once it is decoded.
+    bool is_large(std::size_t encoded) const { return encoded > max_pending_bytes_ / 1024; }
+    void on_decoded(std::size_t expansion) {
+        largest_expansion_ = (std::max)(largest_expansion_, expansion);
+    }
     std::uint64_t generation() const { return generation_; }
     std::uint64_t open_epoch() const { return sealed_ + 1; }
     std::uint64_t committed_epoch() const { return committed_; }
@@ -171,7 +183,7 @@ public:
             }
         });
         sealed_ = epoch;
-        open_memory = 0;
+        open_memory = largest_expansion_ = 0;
         count_layers();
         return appends;
     }
@@ -214,7 +226,7 @@ private:
     void release_groups() {
         for (const auto& each : tables_) each.second->forget();
         dropper_.forget();
-        open_memory = layer_memory_ = 0;
+        open_memory = layer_memory_ = largest_expansion_ = 0;
         committed_ = sealed_;
         groups_.clear();
         copies_.cancel_catch_up();
@@ -274,6 +286,7 @@ private:
 
     std::unique_ptr<local_store> store_;
     std::size_t max_pending_bytes_, layer_memory_ = 0;
+    std::size_t largest_expansion_ = 0; ///< of a value that the open epoch has decoded
     std::vector<std::unique_ptr<group_state>> by_id_;
     std::vector<group_state*> groups_;
     group_copies copies_{*store_};

@@ -27,6 +27,7 @@ public:
         bool has_unknown_fields = false;            ///< which this program lacks
         std::size_t type_size = 0, layout_size = 0; ///< of the stored records
         std::string new_layout = {};                ///< empty if the stored one is up to date
+        bool is_replaced = false;                   ///< the next seal must store both records
     };
 
     table_catalog(state_core& core, std::uint8_t id, table_type type, value_layout layout)
@@ -60,7 +61,21 @@ public:
             result.new_layout = std::move(updated);
         return result;
     }
+    entry replace(const group_state& group) const {
+        const auto size_in = [&](reserved_table table) {
+            const auto bytes = find(group, table);
+            return bytes ? size_of({key_about(id_, table), *bytes}) : 0;
+        };
+        entry result{.type_size = size_in(reserved_table::catalog),
+                     .layout_size = size_in(reserved_table::layouts),
+                     .new_layout = layout_.encode()};
+        result.is_replaced = result.type_size != 0;
+        return result;
+    }
     void complete(entry& stored, change_list& into) const {
+        if (std::exchange(stored.is_replaced, false) && stored.new_layout.empty() &&
+            stored.layout_size != 0)
+            into.add({key_about(id_, reserved_table::layouts)}, stored.layout_size);
         if (!std::exchange(stored.is_complete, true))
             into.add({key_about(id_, reserved_table::catalog), text_of(wire::encode_nested(type_))},
                      stored.type_size);
@@ -96,9 +111,15 @@ private:
         return core_.guarded([&] { return group.find(key_about(id_, table)); });
     }
     [[noreturn]] void refuse(const group_state& group, const std::string& what) const {
-        throw keyed_state_error("keyed_state: " + name() + " of key group " +
-                                std::to_string(group.id()) + " has " + what +
-                                "; open it with the stored type, or give the new type a new id");
+        const auto table = static_cast<reserved_table>(id_);
+        const bool has_totals =
+            table >= reserved_table::open_windows && table <= reserved_table::totals;
+        throw keyed_state_error(
+            "keyed_state: " + name() + " of key group " + std::to_string(group.id()) + " has " +
+            what +
+            (has_totals ? "; it has the consumer's totals, so keep their type, or call "
+                          "drop_totals with a new number"
+                        : "; open it with the stored type, or give the new type a new id"));
     }
 
     void check_type(const group_state& group, const table_type& stored,

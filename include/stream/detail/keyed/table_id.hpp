@@ -25,7 +25,11 @@ enum class reserved_table : std::uint8_t {
     open_windows,
     merged_windows,
     window_marks,
-    totals
+    totals,
+    // So do workers of 0.7 with these.
+    periods,
+    input_notes,
+    totals_drops
 };
 
 /// The first byte of a table's keys.

@@ -6,10 +6,12 @@
 #include "table_catalog.hpp"
 #include "value_codec.hpp"
 
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <unordered_map>
 
 namespace joinery::stream::detail::keyed {
 
@@ -31,6 +33,15 @@ public:
         catalog_entry entry = catalog_.check(group);
         if (entry.has_unknown_fields && core_.checks_newer_values) check_values(group);
         return entry;
+    }
+    /// In place of check(), for a table that begins again. Lists its keys with their sealed sizes.
+    catalog_entry replace(const group_state& group,
+                          std::unordered_map<std::string, std::size_t>& erased) const {
+        catalog_.scan(group, [&](const record& entry) {
+            erased.emplace(entry.key, size_of(entry));
+            return true;
+        });
+        return catalog_.replace(group);
     }
     /// For each seal that changes the table in that group.
     void complete(catalog_entry& entry, change_list& into) const { catalog_.complete(entry, into); }

@@ -100,7 +100,14 @@ field_coverage list_fields(std::set<std::uint32_t>& into, std::uint32_t path) {
 /// `unknown` has the fields of a later program, which an earlier one writes back.
 template <class Value>
 struct value_codec {
-    using unknown = wire::members_beside<Value>;
+    /// Nothing lies beside a struct of CRDTs in a replica, which may skip fields. A table must not.
+    static constexpr bool is_crdt_struct = [] {
+        if constexpr (wire::detail::field_coded<Value> && !wire::native<Value>)
+            return wire::detail::is_state<Value>() && !wire::detail::has_room_for_unknown<Value>();
+        return false;
+    }();
+    using unknown =
+        std::conditional_t<is_crdt_struct, wire::unknown_members, wire::members_beside<Value>>;
     static constexpr std::uint32_t kind = wire::detail::kind_of<Value>();
 
     static table_type type(std::string key) {
@@ -110,9 +117,19 @@ struct value_codec {
     }
     static value_layout layout() { return layout_of<Value>(); }
     static void put(wire::writer& w, const Value& value, const unknown& others) {
-        wire::put(w, value, others);
+        if constexpr (is_crdt_struct)
+            wire::detail::put_fields(w, value, &others);
+        else
+            wire::put(w, value, others);
     }
-    static void get(wire::reader& r, Value& value, unknown& others) { wire::get(r, value, others); }
+    static void get(wire::reader& r, Value& value, unknown& others) {
+        if constexpr (is_crdt_struct) {
+            others = {};
+            wire::detail::get_fields(r, value, &others);
+        } else {
+            wire::get(r, value, others);
+        }
+    }
 };
 
 /// The value of an expiring table.

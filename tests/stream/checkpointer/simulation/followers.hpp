@@ -84,6 +84,8 @@ inline follower_settings& attach_followers(world& w) {
 inline void choose_warm_up(world& w) {
     w.options.warm_up_timeout = w.between(500ms, 8s);
     w.options.has_failover_copies = !w.one_in(3);
+    w.options.failover_budget_bytes.reset();
+    if (w.one_in(3)) w.options.failover_budget_bytes = w.below(40'000);
     if (!w.one_in(8)) return;
     w.options.warm_up_timeout.reset();
     w.options.has_failover_copies = false;
@@ -102,7 +104,14 @@ inline void roll_back(world& w) {
     ++w.seen["rollback"];
 }
 
-/// The usual random faults, and rollbacks, lost objects and uneven followers.
+/// Returns the run of a new worker that can read the head, but no objects.
+inline std::size_t start_without_objects(world& w, millis length = forever) {
+    w.start();
+    w.strike(w.around.runs.size() - 1, health::without_objects, length);
+    return w.around.runs.size() - 1;
+}
+
+/// The usual random faults, and rollbacks, lost and unreadable objects, and uneven followers.
 inline void play_followers(world& w, follower_settings& followers) {
     followers.is_steady = w.one_in(3);
     followers.are_uneven = true;
@@ -115,6 +124,10 @@ inline void play_followers(world& w, follower_settings& followers) {
             w.after(at, [&w] { w.one_in(2) ? roll_back(w) : w.lose_object(w.between(1s, 5s)); });
             w.after(at, [&w] { choose_warm_up(w); });
         }
+        if (w.one_in(2)) return;
+        w.after(w.between(3s, 35s), [&w] {
+            if (w.around.has_input) start_without_objects(w, w.between(1s, longest_fault));
+        });
     });
 }
 
@@ -128,6 +141,18 @@ inline follower_settings& prepare_calm_job(world& w) {
     w.around.disk_errors_until = 0s;
     w.around.keeps_states = true;
     return attach_followers(w);
+}
+
+/// The disks of a steady job have room for so many groups, and the budget says so.
+inline void limit_disks(world& w, std::size_t groups) {
+    w.around.disk_groups = groups;
+    w.options.interval = 3s; // so that journals stay near their least size
+    w.options.has_failover_copies = true;
+    w.options.failover_budget_bytes = groups * keyed_tables::steady_bytes;
+}
+
+inline bool has_problem(world& w, std::size_t run, const std::string& event) {
+    return std::ranges::count(w.checkpointer_of(run).status().problem_events, event) != 0;
 }
 
 /// Waits until the healthy workers are the members, and have committed.

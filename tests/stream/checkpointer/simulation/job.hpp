@@ -17,6 +17,7 @@ enum class health : std::uint8_t {
     hung,
     without_store,
     read_only,
+    without_objects, ///< it cannot read them
     leaving,
     cloned
 };
@@ -72,8 +73,9 @@ struct job {
     bool has_input = true, has_sink = true;
     millis restore_time = 500ms, snapshot_time = 200ms, commit_time = 500ms;
     millis disk_errors_until = 40s;
-    bool keeps_states = false;      ///< no run replaces its keyed state to close a table
-    bool has_failing_loads = false; ///< otherwise only commits meet disk errors
+    bool keeps_states = false;              ///< no run replaces its keyed state to close a table
+    bool has_failing_loads = false;         ///< otherwise only commits meet disk errors
+    std::optional<std::size_t> disk_groups; ///< how many key groups a local store has room for
 
     /// By generation, sender and receiver.
     std::map<std::tuple<std::uint64_t, std::size_t, std::size_t>, connection> shuffle;

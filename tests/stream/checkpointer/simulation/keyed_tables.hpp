@@ -27,6 +27,7 @@ public:
         inner_->scan(group, from, to, visit);
     }
     void apply(std::uint32_t group, std::span<const entry> records) override {
+        occupy(group);
         if (on_.now() > job_.disk_errors_until || !job_.has_input || !on_.one_in(500))
             return inner_->apply(group, records);
         inner_->clear(group);
@@ -35,10 +36,15 @@ public:
     }
     void load(std::uint32_t group, std::span<const entry> records) override {
         if (job_.has_failing_loads) return apply(group, records);
+        occupy(group);
         inner_->load(group, records);
     }
-    void clear(std::uint32_t group) override { inner_->clear(group); }
+    void clear(std::uint32_t group) override {
+        occupied_.erase(group);
+        inner_->clear(group);
+    }
     void stage(std::uint32_t group, std::uint64_t offset, std::string_view bytes) override {
+        occupy(group);
         inner_->stage(group, offset, bytes);
     }
     void read_staged(std::uint32_t group, std::uint64_t offset, std::span<char> into) override {
@@ -47,9 +53,15 @@ public:
     void drop_staged(std::uint32_t group) override { inner_->drop_staged(group); }
 
 private:
+    void occupy(std::uint32_t group) {
+        occupied_.insert(group);
+        expect(!job_.disk_groups || occupied_.size() <= *job_.disk_groups, "a disk is full");
+    }
+
     checkpointer_simulation::stage& on_;
     std::shared_ptr<local_store> inner_;
     const job& job_;
+    std::set<std::uint32_t> occupied_;
 };
 
 /// Restores a keyed state, a few parts in each step.
@@ -96,6 +108,7 @@ public:
         std::uint64_t live_bytes = 0, journal_end = 0;
     };
     using history = std::map<std::pair<epoch_name, std::uint32_t>, contents>;
+    static constexpr std::size_t steady_bytes = 3000; ///< the least that such a job's group has
 
     keyed_tables(world& w, std::unique_ptr<local_store> store, std::shared_ptr<history> truth,
                  bool is_steady)
@@ -260,7 +273,8 @@ private:
     void change_steadily() {
         for (auto& [group, plain] : expected_) {
             auto& [hashed, ordered, temporary] = plain.tables;
-            if (hashed.empty()) program_->hashed.put(group, 0, hashed[0] = std::string(3000, 'v'));
+            if (hashed.empty())
+                program_->hashed.put(group, 0, hashed[0] = std::string(steady_bytes, 'v'));
             const int key = static_cast<int>(w_.below(keys));
             program_->ordered.put(group, key, ordered[key] = std::to_string(1000 + w_.below(9000)));
         }

@@ -29,6 +29,9 @@ public:
     remote_store store{*this, around.judge};
     std::map<std::size_t, cloned_worker> clones; ///< by run
     std::set<std::string> causes;                ///< of all generations
+    /// Gets a run, and the key of an object.
+    std::function<bool(std::size_t, const std::string&)> is_unreadable =
+        [](std::size_t, const std::string&) { return false; };
     bool has_store = true, has_seeds = true;
     bool has_chained_seeds = false; ///< a worker knows only the one that started before it
     /// For a commit, while min_members healthy workers reach each other, the store and the sink.
@@ -87,6 +90,7 @@ public:
         log("node", it.node, "is", wire::name_of(fault));
         ++seen[std::string(wire::name_of(fault))];
         it.state = fault;
+        if (fault == health::without_objects) around.has_lost_objects = true; // so it seems to it
         if (fault == health::dead) return network.stop(it.node);
         if (fault == health::leaving) return processors_[run].ask_to_stop(checkpointer_of(run));
         if (fault == health::frozen) network.pause(it.node, length);
@@ -180,13 +184,19 @@ private:
         strike(run, health::dead);
     }
 
+    bool is_denied(std::size_t run, const remote_store::request& asked) const {
+        using kind = remote_store::request::kind;
+        if (state_of(run) == health::without_store) return true;
+        if (asked.what == kind::put) return state_of(run) == health::read_only;
+        if (asked.what != kind::get || !asked.key.starts_with(around.judge.keys.of_objects()))
+            return false;
+        return state_of(run) == health::without_objects || is_unreadable(run, asked.key);
+    }
     void drain(std::size_t run, checkpointer& its) {
         if (clones.contains(run)) return;
         while (auto asked = its.poll_request()) {
-            const bool is_denied = state_of(run) == health::without_store ||
-                                   (state_of(run) == health::read_only &&
-                                    asked->what == remote_store::request::kind::put);
-            store.send(std::move(*asked), has_store && !is_denied,
+            const bool is_served = has_store && !is_denied(run, *asked);
+            store.send(std::move(*asked), is_served,
                        [this, run](remote_store::request done) { answer(run, std::move(done)); });
         }
         while (const auto entry = its.poll_log()) {
