@@ -30,6 +30,19 @@ TEST_CASE("a minute has the clicks of all partitions, once, also after a crash")
     CHECK(test.rows()[0].top_pages == R"([["/tea",2],["/cake",1]])");
 }
 
+TEST_CASE("the top page stands out from a long tail") {
+    extras::consumer_driver<minute_row, totals> test;
+    auto& clicks = test.topic(1);
+    define_job(test.loop(), test.state(), test.output(), clicks);
+
+    for (int i = 0; i < 3000; ++i) {
+        const std::string page = i % 100 == 0 ? "/tea" : "/item/" + std::to_string(i % 500);
+        clicks.push(0, click("12:00:10", "anna", page.c_str()));
+    }
+    test.end();
+    CHECK(test.rows().at(0).top_pages.starts_with(R"([["/tea",30])"));
+}
+
 TEST_CASE("a minute waits for the slowest partition, and then takes no more clicks") {
     extras::consumer_driver<minute_row, totals> test;
     auto& clicks = test.topic(2);

@@ -36,6 +36,7 @@ inline constexpr const char* checkpoints_usage = R"(Commands; the job may run me
 A CHECKPOINT is a savepoint's name, an epoch, or latest (the default).
 With --drop-later-inputs, rollback and copy keep only the inputs that the checkpoint has.
 With --backwards, seek may go to an earlier offset, so that records are handled again.
+With --forget-topic-id, it accepts another topic of that name, such as a copy in a new cluster.
 Status: 0 done, 1 refused or damaged, 2 wrong arguments, 3 the store has failed.
 )";
 
@@ -66,6 +67,7 @@ inline int checkpoints_tool(
     const bool drops_inputs = restarts && std::erase(words, "--drop-later-inputs") != 0;
     const bool seeks = !words.empty() && words[0] == "seek";
     const bool may_go_back = seeks && std::erase(words, "--backwards") != 0;
+    const bool forgets_topic_id = seeks && std::erase(words, "--forget-topic-id") != 0;
     const auto is_option = [](const std::string& word) { return word.starts_with('-'); };
     const auto is = [&](const char* command, std::size_t least, std::size_t most) {
         return words.size() > least && words.size() <= most + 1 && words[0] == command &&
@@ -102,7 +104,7 @@ inline int checkpoints_tool(
         checkpoints.renumber(number);
         say("generations and epochs continue after ", number);
     } else if (is("seek", 2, 2)) {
-        detail::input_seek seek(words[1], words[2], may_go_back);
+        detail::input_seek seek(words[1], words[2], {may_go_back, forgets_topic_id});
         out << detail::printable(seek.apply({store, job})) << '\n';
     } else {
         const bool is_asked = is("help", 0, 0) || is("--help", 0, 0);

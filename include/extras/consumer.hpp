@@ -60,7 +60,8 @@ public:
         options = loop_.fit(std::move(options));
         loop_.reject_records(records_to_reject());
         is_loading_ = !loop_.may_join();
-        checkpoints_.reset(new checkpointer(host_, open, std::move(options), is_loading_));
+        checkpoints_.reset(
+            new checkpointer(host_, open, std::move(options), is_loading_, codec_of_summaries()));
         this->attach(*checkpoints_);
         checkpoints_->thread_->set_wakeup(wakeup_);
         output_.on_answer([wakeup = wakeup_] { wakeup->notify(); });
@@ -126,6 +127,13 @@ private:
         return std::chrono::floor<std::chrono::milliseconds>(std::chrono::system_clock::now());
     }
 
+    auto codec_of_summaries() const {
+        using summaries =
+            stream::detail::checkpointing::summaries<typename consumer_base<Totals>::summary>;
+        return summaries::functions_without([drop = this->totals_drop()](const auto& bytes) {
+            return detail::is_dropped_summary(bytes, drop);
+        });
+    }
     void join() {
         is_loading_ = false;
         checkpoints_->thread_->resume();

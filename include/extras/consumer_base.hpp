@@ -72,9 +72,10 @@ public:
     /// message is skipped with a warning.
     template <stream::live_source Source>
     void read_everywhere(std::string name, Source& source,
-                         std::function<void(const stream::message&)> on_message) {
+                         std::function<void(const stream::message&)> on_message,
+                         broadcast_options options = {}) {
         std::unique_ptr<detail::source_port> port = detail::make_source_port(source);
-        loop_->read_everywhere(std::move(name), std::move(port), std::move(on_message));
+        loop_->read_everywhere(std::move(name), std::move(port), std::move(on_message), options);
         connect(source);
     }
 
@@ -105,7 +106,7 @@ public:
         loop_->add_clock_timers(with_handler(timers, std::move(f)));
     }
     /// Calls f(group) for each key group with inputs, whenever now() passes a multiple of the
-    /// period. It stores nothing, and skips the periods that it has missed.
+    /// period. After an outage, one call stands for all the periods that it has missed.
     void every(std::chrono::milliseconds period, std::function<void(std::uint32_t)> f) {
         loop_->add_period(period, std::move(f));
     }
@@ -119,6 +120,24 @@ public:
     {
         detail::consumer_loop::require(!loop_->has_started(), "on_window comes before start");
         aggregates_.set_windows(size, std::move(f));
+    }
+    /// Changes a running job's windows from the `former` size to that of on_window, which comes
+    /// first. Returns where the new size begins: at the first common multiple from `from` on.
+    /// step() throws std::runtime_error if windows of the former size have passed that time.
+    stream::timestamp resize_windows(std::chrono::milliseconds former, stream::timestamp from)
+        requires has_totals
+    {
+        detail::consumer_loop::require(!loop_->has_started(), "resize_windows comes before start");
+        return aggregates_.resize_windows(former, from);
+    }
+    /// Erases the running total and all windows that have not come yet, so that `Totals` may be
+    /// another type. Each key group does that once; to do it again, pass a higher `number`.
+    void drop_totals(std::uint32_t number = 1)
+        requires has_totals
+    {
+        detail::consumer_loop::require(!loop_->has_started(), "drop_totals comes before start");
+        detail::consumer_loop::require(number != 0, "drops are numbered from 1");
+        aggregates_.request_drop(number);
     }
 
     // For handlers.
@@ -178,7 +197,8 @@ public:
         });
     }
     /// The exact merge of all groups' totals, at the last commit that this worker has heard of. It
-    /// is not here before the job's second commit with totals, nor on standby.
+    /// is not here before the job's second commit with totals, on standby, or while a program with
+    /// fewer fields owns a part that has more.
     query_answer<Totals> committed_total() const
         requires has_totals
     {
@@ -206,6 +226,8 @@ protected:
     ~consumer_base() = default;
 
     detail::consumer_loop& inner_loop() const { return *loop_; }
+    /// The number of drop_totals, or 0.
+    std::uint32_t totals_drop() const { return aggregates_.requested_drop(); }
     /// Passes the checkpointer to the loop.
     template <class Checkpointer>
     void attach(Checkpointer& checkpoints) {

@@ -188,6 +188,7 @@ private:
         key_groups_ = options.key_groups;
         for (const auto& [name, group] : options.tied_inputs)
             checkpoints_.add_tied_input(name, group);
+        checkpoints_.drop_summaries(worker_.totals_drop());
         checkpoints_.begin_generation(key_groups_);
         worker_.attach(checkpoints_);
     }

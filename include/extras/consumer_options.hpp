@@ -32,6 +32,12 @@ struct consumer_options {
     bool accept_loss = false;
     /// With which the source reads a new partition. Each keeps its rules for life.
     stream::job_rules rules = stream::job_rules::v0_6;
+    /// An idle partition follows the event time of the other inputs, and not the clock. So an
+    /// outage of all producers makes no record late, if they resume within `idle` of each other.
+    /// In a job without totals, it follows only the inputs of its key group.
+    bool idle_follows_inputs = false;
+    /// A watermark follows the earlier time of the last two records, so one outlier cannot move it.
+    bool watermark_needs_two_records = false;
 };
 
 /// Where a topic's offsets are published for lag monitors. A recovery ignores them.
@@ -93,8 +99,21 @@ struct topic_options {
     std::function<void(const consumer_record&)> on_tombstone = {};
 };
 
+struct broadcast_options {
+    /// Records of other topics wait until this topic's server has confirmed its end. They then see
+    /// every message that was committed before them, for a round trip's latency.
+    bool confirms_end = false;
+};
+
 } // namespace joinery::extras
 
+template <>
+struct std::tuple_size<joinery::extras::consumer_options>
+    : joinery::containers::bindings<&joinery::extras::consumer_options::delay,
+                                    &joinery::extras::consumer_options::idle,
+                                    &joinery::extras::consumer_options::ahead,
+                                    &joinery::extras::consumer_options::accept_loss,
+                                    &joinery::extras::consumer_options::rules> {};
 template <>
 struct std::tuple_size<joinery::extras::topic_options>
     : joinery::containers::bindings<&joinery::extras::topic_options::time_of,

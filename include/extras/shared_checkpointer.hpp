@@ -62,7 +62,8 @@ public:
     /// Precondition: the host has not run, and outlives this object.
     template <std::invocable Open>
     shared_checkpointer(host& machine, Open open, stream::checkpointer_options options)
-        : shared_checkpointer(machine, std::move(open), std::move(options), false) {}
+        : shared_checkpointer(machine, std::move(open), std::move(options), false,
+                              stream::detail::checkpointing::summaries<Summary>::functions()) {}
     /// Leaves at once: before `stopped` or `finished`, the others recover as after a crash. A
     /// request that takes another second is left to its thread, so a connection must own all that
     /// it uses. Precondition: it is not called by a callback.
@@ -161,10 +162,10 @@ private:
 
     template <class Open>
     shared_checkpointer(host& machine, Open&& open, stream::checkpointer_options options,
-                        bool is_suspended)
+                        bool is_suspended, stream::detail::checkpointing::summary_codec codec)
         : thread_(detail::checkpointer_thread::make(machine, options.has_journals,
                                                     [&] { return connect(open); })),
-          core_(machine.identity(), thread_->fitted(std::move(options))) {
+          core_(machine.identity(), thread_->fitted(std::move(options)), std::move(codec)) {
         thread_->run(port_, is_suspended);
     }
 

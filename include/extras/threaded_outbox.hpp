@@ -6,6 +6,7 @@
 #include "../stream/outbox.hpp"
 #include "detail/connectors/sink/shared_sink.hpp"
 #include "detail/runtime/consumer/sink_threads.hpp"
+#include "detail/runtime/consumer/write_watch.hpp"
 #include "host.hpp"
 #include "live_sink.hpp"
 
@@ -78,11 +79,16 @@ public:
         static_assert(live_sink<sink>, "open() returns a sink by value");
         if (options.connections < 1 || options.connections > 1024)
             throw std::invalid_argument("outbox: connections is 1 to 1,024");
+        auto watched = [this, write](stream::sink_slot target, auto& transaction,
+                                     const Row& row) mutable {
+            const detail::write_watch::call call(writes_, target.index());
+            write(transaction, row);
+        };
         if constexpr (detail::sink_sharing<sink>::is_supported) {
             if (options.shares_transactions) {
                 threads_.share([&](auto on_answers) {
                     return detail::sink_sharing<sink>::template start<step>(
-                        open(), options.connections, write, std::move(on_answers));
+                        open(), options.connections, watched, std::move(on_answers));
                 });
                 return;
             }
@@ -94,8 +100,11 @@ public:
                               [&] { return std::shared_ptr<sink>(new sink(open())); });
         for (auto& each : opening) {
             const std::shared_ptr<sink> own = each.get();
-            threads_.add(
-                [own, write](const step& next) mutable { return perform(*own, next, write); });
+            threads_.add([own, watched](const step& next) mutable {
+                return perform(*own, next, [&](auto& transaction, const Row& row) {
+                    watched(next.slot, transaction, row);
+                });
+            });
         }
     }
 
@@ -185,6 +194,7 @@ private:
     clock::time_point next_log_;
     std::uint64_t generation_ = 0, assigned_generation_ = 0;
     bool is_between_steps_ = false; ///< of its consumer
+    detail::write_watch writes_;
     detail::sink_threads<step> threads_;
 };
 

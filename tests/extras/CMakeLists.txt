@@ -76,11 +76,13 @@ joinery_extra(runtime backend_of postgres s3 sqlite)
 joinery_extra(runtime backup)
 joinery_extra(runtime cache THREADS)
 joinery_extra(runtime consumer sqlite zlib THREADS)
+joinery_extra(runtime consumer_changes)
 joinery_extra(runtime consumer_driver)
 joinery_extra(runtime consumer_operations sqlite THREADS)
 joinery_extra(runtime consumer_queries sqlite THREADS)
 joinery_extra(runtime consumer_schedules)
 joinery_extra(runtime consumer_seek sqlite zlib)
+joinery_extra(runtime consumer_time)
 joinery_extra(runtime consumer_topics sqlite zlib)
 joinery_extra(runtime consumer_windows)
 joinery_extra(runtime encryption sodium sqlite zstd)
@@ -112,9 +114,9 @@ joinery_extra(jobs files QUICK THREADS)
 joinery_extra(jobs formats simdjson zlib CI)
 joinery_extra(jobs job THREADS)
 joinery_extra(jobs job_archive postgres s3 THREADS)
-joinery_extra(jobs kafka_broker kafka
-  WITH kafka_pushed_source_test.cpp kafka_sink_broker_test.cpp kafka_sink_sharing_test.cpp
-    kafka_slow_test.cpp)
+joinery_extra(jobs kafka_broker kafka sqlite
+  WITH kafka_consumer_test.cpp kafka_pushed_source_test.cpp kafka_seek_test.cpp
+    kafka_sink_broker_test.cpp kafka_sink_sharing_test.cpp kafka_slow_test.cpp)
 joinery_extra(jobs kafka_failover kafka) # it runs the job of kafka_broker_test.cpp
 joinery_extra(jobs kafka_source kafka THREADS)
 joinery_extra(jobs locate_zone cctz)

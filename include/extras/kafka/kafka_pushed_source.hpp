@@ -43,9 +43,10 @@ public:
                          .partitions = [this] { return recount(); }}),
           client_(client, topic) {}
     /// Also watches the topic with clients of its own, which need the login in `options`. Your
-    /// client must have enable.partition.eof=true. Give each message that it returns, errors too,
-    /// unchanged to push() or skip() before the next step. Its poll returns early while records
-    /// wait for a step.
+    /// client must have enable.partition.eof=true. Without check.crcs=true it passes damaged
+    /// records on, and the source warns. Give each message that it returns, errors too, unchanged
+    /// to push() or skip() before the next step. Its poll returns early while records wait for a
+    /// step.
     ///
     /// Cost  records wait in batches, 50 ms apart unless they are large, and the record before each
     ///       batch is fetched again. `read_ahead` bounds them, with 1 MiB a partition at least.

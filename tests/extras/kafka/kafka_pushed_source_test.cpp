@@ -2,14 +2,17 @@
 // kafka_pushed_source on the broker of extras.kafka_broker, steered as an extras::consumer does.
 #include <doctest/doctest.h>
 
+#include "../support/scratch.hpp"
 #include "kafka_producer.hpp"
 #include "kafka_shared.hpp"
 
 #include <extras/kafka/kafka_pushed_source.hpp>
 
+#include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <filesystem>
 #include <librdkafka/rdkafka.h>
 #include <map>
 #include <memory>
@@ -23,21 +26,22 @@ namespace kafka_broker_test {
 namespace {
 
 using joinery::extras::kafka_pushed_source;
+using client_settings = std::map<std::string, std::string>;
 
 class own_client {
 public:
-    explicit own_client(const std::string& offset_reset = "error", bool reports_end = false) {
-        const std::map<std::string, std::string> settings{{"bootstrap.servers", broker().address()},
-                                                          {"group.id", "own"},
-                                                          {"enable.auto.commit", "false"},
-                                                          {"auto.offset.reset", offset_reset},
-                                                          {"fetch.wait.max.ms", "20"},
-                                                          {"log_level", "0"}};
+    explicit own_client(client_settings settings = {},
+                        const std::string& address = broker().address()) {
+        settings.insert({{"bootstrap.servers", address},
+                         {"group.id", "own"},
+                         {"enable.auto.commit", "false"},
+                         {"auto.offset.reset", "error"},
+                         {"fetch.wait.max.ms", "20"},
+                         {"log_level", "0"}});
         rd_kafka_conf_t* conf = rd_kafka_conf_new();
         for (const auto& [key, value] : settings)
             REQUIRE(rd_kafka_conf_set(conf, key.c_str(), value.c_str(), nullptr, 0) ==
                     RD_KAFKA_CONF_OK);
-        if (reports_end) rd_kafka_conf_set(conf, "enable.partition.eof", "true", nullptr, 0);
         client_ = rd_kafka_new(RD_KAFKA_CONSUMER, conf, nullptr, 0);
         REQUIRE(client_ != nullptr);
     }
@@ -70,8 +74,10 @@ private:
 
 /// Partition 0 of a source with the brokers, as a consumer reads it.
 struct watched_partition {
-    explicit watched_partition(const std::string& topic)
-        : source(client.get(), topic, broker().address(), {.patience = 60s, .read_ahead = 0}),
+    explicit watched_partition(const std::string& topic,
+                               const std::string& address = broker().address())
+        : client({{"enable.partition.eof", "true"}, {"check.crcs", "true"}}, address),
+          source(client.get(), topic, address, {.patience = 60s, .read_ahead = 0}),
           port(joinery::extras::detail::make_source_port(source)) {
         REQUIRE(eventually([&] { return port->refresh() == 1; }));
         port->assign({{0, {}}});
@@ -97,7 +103,7 @@ struct watched_partition {
         return found.value_or(joinery::stream::message{}).offset;
     }
 
-    own_client client{"error", true};
+    own_client client;
     kafka_pushed_source source;
     std::unique_ptr<joinery::extras::detail::source_port> port;
 };
@@ -156,8 +162,8 @@ TEST_CASE("Kafka: a full queue pauses a client of one's own, which resumes witho
 TEST_CASE("Kafka: a client of one's own must not skip records, subscribe, or lack its topic") {
     if (!extras_test::has_kafka()) return;
     extras_test::kafka_producer(broker().address()).make("refusals");
-    CHECK_THROWS_AS(kafka_pushed_source(own_client("earliest").get(), "refusals"),
-                    std::invalid_argument);
+    const own_client resetting(client_settings{{"auto.offset.reset", "earliest"}});
+    CHECK_THROWS_AS(kafka_pushed_source(resetting.get(), "refusals"), std::invalid_argument);
 
     const own_client client;
     CHECK_THROWS_AS(kafka_pushed_source(client.get(), "absent"), joinery::stream::source_failure);
@@ -239,6 +245,75 @@ TEST_CASE("Kafka: a full batch stops a watched client, whose poll then does not 
     const auto began = std::chrono::steady_clock::now();
     CHECK(rd_kafka_consumer_poll(partition.client.get(), 20'000) == nullptr);
     CHECK(std::chrono::steady_clock::now() - began < 10s);
+}
+
+TEST_CASE("the watched client of librdkafka 2.8" * doctest::skip()) {
+    REQUIRE(std::string(rd_kafka_version_str()).starts_with("2.8."));
+    const std::string address = extras_test::read_file("address");
+    extras_test::kafka_producer producer(address);
+    producer.make("steady");
+    watched_partition partition("steady", address);
+
+    std::vector<std::chrono::steady_clock::duration> delays;
+    for (std::uint64_t offset = 0; offset < 15; ++offset) {
+        producer.send("steady", 0, std::string(10'000, 'x'));
+        producer.flush();
+        const auto sent = std::chrono::steady_clock::now();
+        REQUIRE(partition.next_offset() == offset);
+        delays.push_back(std::chrono::steady_clock::now() - sent);
+    }
+    std::ranges::sort(delays);
+    CHECK(delays[delays.size() / 2] / 1ms < 700);
+}
+
+// From 2.2 to 2.9, a full queue holds a partition back for a second by default, even after a seek.
+TEST_CASE("Kafka: with librdkafka 2.8, the check of a batch does not wait for a fetch backoff") {
+    const auto bundled = extras_test::setup_folder() / "confluent-kafka/confluent_kafka.libs";
+    if (!extras_test::has_kafka() ||
+        !joinery_test::has(std::filesystem::exists(bundled), "build/confluent-kafka"))
+        return;
+    const extras_test::scratch folder;
+    for (const auto& each : std::filesystem::directory_iterator(bundled))
+        if (each.path().filename().string().starts_with("librdkafka"))
+            std::filesystem::create_symlink(each, folder.path() / "librdkafka.so.1");
+
+    auto reader = run_case("the watched client of librdkafka 2.8", folder.path(),
+                           broker().address(), {"LD_LIBRARY_PATH=" + folder.path().string()});
+    CHECK_MESSAGE(reader.wait() == 0, reader.output());
+}
+
+TEST_CASE("Kafka: a watched source stops at a damaged record if its client verifies checksums") {
+    if (!extras_test::has_kafka()) return;
+    extras_test::kafka_producer producer(broker().address());
+    producer.make("pushed-damage");
+    producer.send("pushed-damage", 0, "pays 100");
+    producer.flush();
+    flip_bit("pushed-damage");
+
+    watched_partition partition("pushed-damage");
+    const auto has_record = [&] {
+        partition.client.push_one(partition.source);
+        return partition.port->poll(0).has_value();
+    };
+    CHECK_THROWS_WITH_AS(eventually(has_record), doctest::Contains("CRC"),
+                         joinery::stream::source_failure);
+}
+
+TEST_CASE("Kafka: a watched source warns once if its client verifies no checksums") {
+    if (!extras_test::has_kafka()) return;
+    extras_test::kafka_producer(broker().address()).make("unverified", {}, 2);
+    for (const std::string verifies : {"false", "true"}) {
+        const own_client client({{"enable.partition.eof", "true"}, {"check.crcs", verifies}});
+        kafka_pushed_source source(client.get(), "unverified", broker().address());
+        const auto port = joinery::extras::detail::make_source_port(source);
+        REQUIRE(eventually([&] { return port->refresh() == 2; }));
+
+        // A worker asks only about the partitions that it owns.
+        const std::string warning = port->poll_warning(1).value_or("");
+        CHECK((warning.find("check.crcs=true") != std::string::npos) == (verifies == "false"));
+        CHECK_FALSE(port->poll_warning(1));
+        CHECK_FALSE(port->poll_warning(0));
+    }
 }
 
 } // namespace kafka_broker_test

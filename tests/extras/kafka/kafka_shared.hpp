@@ -15,6 +15,7 @@
 #include <chrono>
 #include <cstdint>
 #include <filesystem>
+#include <fstream>
 #include <optional>
 #include <string>
 #include <thread>
@@ -59,12 +60,24 @@ inline joinery::extras::kafka_source open(const std::string& topic, bool complet
 }
 
 // Runs a skipped case of this program as a process, in a folder that has the broker's address.
+// Each of the `variables` is NAME=VALUE.
 inline extras_test::child run_case(const std::string& title, const std::filesystem::path& folder,
-                                   const std::string& address = broker().address()) {
+                                   const std::string& address = broker().address(),
+                                   const std::vector<std::string>& variables = {}) {
     extras_test::write_file(folder / "address", address);
-    return {{std::filesystem::read_symlink("/proc/self/exe").string(), "--no-skip",
-             "--test-case=" + title},
-            folder / "log"};
+    std::vector<std::string> command{"/usr/bin/env"};
+    command.insert(command.end(), variables.begin(), variables.end());
+    command.insert(command.end(), {std::filesystem::read_symlink("/proc/self/exe").string(),
+                                   "--no-skip", "--test-case=" + title});
+    return {std::move(command), folder / "log"};
+}
+
+// Turns "pays 100" into "pays 900" on the broker's disk.
+inline void flip_bit(const std::string& topic) {
+    const auto path = broker().data() / (topic + "-0") / "00000000000000000000.log";
+    const auto at = extras_test::read_file(path).find("pays 100");
+    REQUIRE(at != std::string::npos);
+    std::fstream(path).seekp(static_cast<std::streamoff>(at + 5)).put('9');
 }
 
 // Calls each(message) for all that is committed, once no transaction is open.

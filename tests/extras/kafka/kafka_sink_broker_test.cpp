@@ -20,7 +20,6 @@
 #include <csignal>
 #include <cstddef>
 #include <cstdint>
-#include <fstream>
 #include <limits>
 #include <map>
 #include <mutex>
@@ -51,14 +50,6 @@ bool has_arrived(const std::string& address, const std::string& topic, std::uint
         if (source.poll(0)) --count;
         return count == 0;
     });
-}
-
-// Turns "pays 100" into "pays 900" on the broker's disk.
-void flip_bit(const std::string& topic) {
-    const auto path = broker().data() / (topic + "-0") / "00000000000000000000.log";
-    const auto at = extras_test::read_file(path).find("pays 100");
-    REQUIRE(at != std::string::npos);
-    std::fstream(path).seekp(static_cast<std::streamoff>(at + 5)).put('9');
 }
 
 struct token_maker {

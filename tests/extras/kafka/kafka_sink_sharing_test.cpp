@@ -5,6 +5,8 @@
 
 #include "kafka_outboxes.hpp"
 
+#include <extras/detail/runtime/consumer/consumer_ports.hpp>
+
 #include <algorithm>
 #include <atomic>
 #include <cstddef>
@@ -111,8 +113,11 @@ TEST_CASE("Kafka: a former owner wakes inside a shared transaction: each row is 
     woken.restore(next, {0, 1, 2});
     next.deliver();
     CHECK(woken.rows() == texts{"0a", "1a", "2a"});
+    const extras::detail::outbox_ref port(former.output);
+    CHECK(port.writing_group() == 2U);
     former.is_thawed = true;
     former.deliver();
+    CHECK_FALSE(port.writing_group());
     woken.commit(next, "b");
     next.deliver();
     CHECK(woken.rows() == texts{"0a", "0b", "1a", "1b", "2a", "2b"});

@@ -80,6 +80,7 @@ public:
         rd_kafka_conf_set(conf, "enable.auto.commit", "false", nullptr, 0);
         rd_kafka_conf_set(conf, "enable.partition.eof", is_watched_ ? "true" : "false", nullptr, 0);
         rd_kafka_conf_set(conf, "auto.offset.reset", "error", nullptr, 0);
+        rd_kafka_conf_set(conf, "check.crcs", "true", nullptr, 0);
         rd_kafka_conf_set(conf, "log_level", "0", nullptr, 0);
         client_.reset(rd_kafka_new(RD_KAFKA_CONSUMER, conf, nullptr, 0));
         if (!client_) throw std::runtime_error("librdkafka refuses the settings");

@@ -51,6 +51,51 @@ TEST_CASE_FIXTURE(consumer_job, "a sink that is away is a problem until it takes
     CHECK(one.shows("/metrics", undelivered + "0\n"));
 }
 
+TEST_CASE_FIXTURE(consumer_job, "a write function that blocks is named, with its key group") {
+    options.epoch_timeout = 1s;
+    clicks.all.resize(3);
+    clicks.all[2].records = {{1, "a"}};
+    std::atomic<bool> is_blocked = true;
+    extras::host machine = host();
+    stream::keyed_state state;
+    extras::threaded_outbox<int> output(
+        machine, state, [this] { return memory_sink{sink}; },
+        [&](lines& /*rows*/, int /*row*/) { eventually([&] { return !is_blocked; }); });
+    extras::consumer<int> loop(machine, state, output);
+    loop.read("clicks", clicks, [&](const auto& click) { output.emit(click.group, 1); });
+    loop.start(opener(), options);
+
+    CHECK(eventually([&] { return loop.step(5ms), has_logged("sink_failed"); }));
+    CHECK(logs("sink_failed", "the program's write function has not returned for key group 2"));
+    is_blocked = false;
+    CHECK(eventually([&] { return loop.step(5ms), loop.problems().empty(); }));
+}
+
+TEST_CASE_FIXTURE(consumer_job, "a state that is full after a few records warns once") {
+    std::size_t value_bytes = 20'000;
+    SUBCASE("with large values") {}
+    SUBCASE("but not with small ones") { value_bytes = 100; }
+    const std::size_t count = 1'000'000 / value_bytes;
+    clicks.all[0].records.resize(count, {1, "a"});
+    extras::host machine = host();
+    stream::keyed_state state({.max_pending_bytes = 50'000});
+    const auto values = state.table<std::uint64_t, std::string>(1);
+    extras::threaded_outbox<int> output(
+        machine, state, [this] { return memory_sink{sink}; }, [](lines& /*rows*/, int /*row*/) {});
+    extras::consumer<int> loop(machine, state, output);
+    std::size_t handled = 0;
+    loop.read("clicks", clicks, [&](const extras::consumer_record& click) {
+        values.put(click.group, handled++, std::string(value_bytes, 'v'));
+    });
+    loop.start(opener(), options);
+
+    REQUIRE(eventually([&] { return loop.step(5ms), handled == count; }));
+    const std::lock_guard held(guard);
+    const std::string warnings = log["state_full"];
+    CHECK(std::ranges::count(warnings, '\n') == (value_bytes == 100 ? 0 : 1));
+    CHECK((warnings.empty() || warnings.find("max_pending_bytes") != std::string::npos));
+}
+
 TEST_CASE_FIXTURE(consumer_job, "records, dead letters, lag and watermark are on /metrics") {
     struct topic_with_end : topic {
         std::optional<std::uint64_t> end_offset(std::uint32_t) const { return 10; }

@@ -44,6 +44,55 @@ struct counting_worker {
     auto count_of(std::uint32_t partition) { return loop.query(counts, partition, "a"); }
 };
 
+/// The same job, with totals of another type.
+struct retyped_worker {
+    consumer_job& of;
+    extras::host host = of.host();
+    stream::keyed_state state{};
+    extras::threaded_outbox<std::string> output{
+        host, state, [this] { return memory_sink{of.sink}; }, [](lines&, const std::string&) {}};
+    extras::aggregating_consumer<std::string, crdt::max_register<std::uint64_t>> loop{host, state,
+                                                                                      output};
+
+    /// Runs until the total has a value.
+    std::optional<std::uint64_t> last_offset() {
+        loop.read("clicks", of.clicks, [this](const extras::consumer_record& click) {
+            loop.total(click.group).assign(loop.id_of(click.group), click.offset);
+        });
+        loop.start(of.opener(), of.options);
+        std::optional<std::uint64_t> offset;
+        eventually([&] {
+            loop.step(5ms);
+            if (const auto total = loop.committed_total().value) offset = total->value();
+            return offset.has_value();
+        });
+        return offset;
+    }
+};
+
+TEST_CASE_FIXTURE(consumer_job, "a checkpointer takes totals of another type only after a drop") {
+    clicks.all[0].records = {{0, "a"}, {1000, "a"}};
+    {
+        counting_worker former{*this};
+        former.start();
+        REQUIRE(eventually([&] { return former.loop.step(5ms), !rows().empty(); }));
+        CHECK(eventually([&] {
+            former.loop.step(5ms);
+            const std::string metrics = page_of(former.host, "/metrics");
+            return metrics.find("joinery_job_totals_limit_bytes") != std::string::npos;
+        }));
+        former.loop.checkpoints().stop();
+        REQUIRE(eventually([&] { return !former.loop.step(5ms); }));
+    }
+    clicks.all[0].records.emplace_back(2000, "a");
+    CHECK_THROWS_WITH(retyped_worker{*this}.last_offset(), doctest::Contains("call drop_totals"));
+
+    retyped_worker next{*this};
+    next.loop.drop_totals();
+    CHECK(next.last_offset() == 2);
+    CHECK(has_logged("totals_dropped"));
+}
+
 TEST_CASE_FIXTURE(consumer_job, "other threads get answers that no recovery takes back") {
     counting_worker one{*this};
     one.start();

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Has generated cases.
 #include "consumer_simulation/lasting_faults.hpp"
+#include "consumer_simulation/time_faults.hpp"
 #include "consumer_simulation/warm_up_scenes.hpp"
 
 #include <cases.hpp>
@@ -11,11 +12,37 @@ namespace consumer_schedules_test {
 
 using namespace consumer_simulation;
 
+/// A sample plays the first three. Those from "lost checkpoint" on need a job with aggregates.
+constexpr std::size_t faults_without_aggregates = 12;
+const std::array<std::pair<const char*, void (*)(schedule&)>, 19> lasting_faults{{
+    {"poison record", poison_record},
+    {"recreated topic", recreated_topic},
+    {"quiet stream", quiet_stream},
+    {"cut link", cut_link},
+    {"worker without the store", worker_without_store},
+    {"slow handlers", slow_handlers},
+    {"lost records", lost_records},
+    {"open transaction", open_transaction},
+    {"broker away", broker_away},
+    {"sink away", sink_away},
+    {"unreadable objects", unreadable_objects},
+    {"small disks", small_disks},
+    {"lost checkpoint", lost_checkpoint},
+    {"upstream outage", upstream_outage},
+    {"stuck clock", stuck_clock},
+    {"outlier", outlier},
+    {"rescales beside an idle input", rescales_beside_idle_input},
+    {"open transaction in the rates", open_rates},
+    {"withdrawn field", withdrawn_field},
+}};
+
 void play(schedule& w, std::size_t lasting_fault) {
     w.play_passing_faults(20s);
     w.expect_progress(5s, w.output_bound());
-    for (const char* event : {"input_stopped", "input_stalled", "sink_failed"})
+    for (const char* event : {"input_stopped", "input_stalled", "sink_failed", "handler_failed"})
         expect(!w.shows(event, ""), "a sound job has a problem");
+    expect(w.may_hold_up_windows() || !w.shows("windows_waiting", ""), "sound windows wait");
+    expect(w.around.summary_bytes || !w.shows("totals_large", ""), "small totals are too large");
     const auto& [name, play_lasting] = lasting_faults.at(lasting_fault);
     w.log("lasting:", name);
     if (w.has_copies()) ++w.seen["lasting fault with copies"];
@@ -39,7 +66,8 @@ std::optional<counters> play_all(unsigned full_count, bool has_aggregates) {
         const aggregates when =
             seed % 3 == 1 ? aggregates::after_a_rollout : aggregates::from_the_start;
         // Each lasting fault comes with and without the options for copies, in turns.
-        const std::size_t faults = lasting_faults.size() - (has_aggregates ? 0 : 1);
+        const std::size_t faults =
+            has_aggregates ? lasting_faults.size() : faults_without_aggregates;
         const std::uint64_t turn = seed / faults + seed % faults;
         const bool draws_copies = from_environment("JOINERY_COPIES", turn % 2) != 0;
         schedule w(seed, has_aggregates ? when : aggregates::never, draws_copies);
@@ -115,7 +143,7 @@ TEST_CASE("under random faults rows are exact, and come in time or /status says 
 
 TEST_CASE(
     "windows, totals, queries and timers by the clock are exact through faults and rollbacks") {
-    std::optional<counters> played = play_all(22, true);
+    std::optional<counters> played = play_all(38, true);
     if (!played) return;
     counters& seen = *played;
     MESSAGE(seen["window"] << " windows, " << seen["query"] << " answers, "
@@ -132,6 +160,7 @@ TEST_CASE(
                                    "upgrade",
                                    "downgrade",
                                    "canary",
+                                   "call of a canary with a new field",
                                    "adoption",
                                    "worker stopped by the summary",
                                    "rollback of the watermark",

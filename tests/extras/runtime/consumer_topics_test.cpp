@@ -10,19 +10,81 @@ using namespace consumer_test;
 using doctest::Contains;
 using extras::topic_start;
 
-TEST_CASE_FIXTURE(consumer_job, "records that expire in a partition that was empty are a loss") {
-    {
-        consumer_worker first(*this);
-        first.count_clicks();
-        first.run_epochs(3);
-        first.stop();
+/// The rows of an SQL table, by ids that begin at 1. It is empty while `first` equals `end`.
+struct serial_ids {
+    bool tells_end_if_empty = true;
+    std::uint64_t first = 1, end = 1, next = 0;
+
+    static std::uint32_t partitions() { return 1; }
+    static bool ended(std::uint32_t /*p*/) { return false; }
+    bool caught_up(std::uint32_t /*p*/) const { return first == end || next >= end; }
+    std::optional<std::uint64_t> end_offset(std::uint32_t /*p*/) const {
+        return tells_end_if_empty || first != end ? std::optional(end) : std::nullopt;
     }
-    clicks.all[0] = {{{1, "expired"}, {2, "a"}}, 1};
-    consumer_worker next(*this);
-    next.count_clicks();
-    REQUIRE(next.reaches([&] { return !next.loop.problems().empty() || !rows().empty(); }));
+    void seek(std::uint32_t /*p*/, std::uint64_t offset) { next = offset; }
+    std::optional<stream::message> poll_message(std::uint32_t p) {
+        if (caught_up(p)) return std::nullopt;
+        if (next < first) throw stream::records_lost("deleted", std::exchange(next, first), first);
+        return stream::message{next++, "row"};
+    }
+};
+
+/// A job whose table was empty at its last checkpoint.
+struct job_on_empty_table : consumer_job {
+    serial_ids table;
+
+    std::unique_ptr<consumer_worker> start() {
+        auto worker = std::make_unique<consumer_worker>(*this);
+        worker->loop.read("rows", table, worker->counter());
+        worker->start();
+        return worker;
+    }
+    void run_while_empty() {
+        const auto worker = start();
+        worker->run_epochs(3);
+        worker->stop();
+    }
+};
+
+TEST_CASE_FIXTURE(job_on_empty_table, "an empty partition needs no offset before its end") {
+    run_while_empty();
+    table.end = 3;
+    const auto next = start();
+    REQUIRE(next->reaches([&] { return !next->loop.problems().empty() || rows().size() == 2; }));
+    CHECK(rows() == lines{"row1", "row2"});
+    CHECK(letters().empty());
+}
+
+TEST_CASE_FIXTURE(job_on_empty_table, "records that expire from its end on are a loss") {
+    run_while_empty();
+    table.first = 3;
+    table.end = 5;
+    const auto next = start();
+    REQUIRE(next->reaches([&] { return !next->loop.problems().empty() || !rows().empty(); }));
+    CHECK(rows().empty());
+    CHECK(logs("input_stopped", "offsets 1 to 2 were removed unread"));
+}
+
+TEST_CASE_FIXTURE(job_on_empty_table, "records that expire from offset 0 on are a loss") {
+    table.first = table.end = 0;
+    run_while_empty();
+    table.first = 1;
+    table.end = 2;
+    const auto next = start();
+    REQUIRE(next->reaches([&] { return !next->loop.problems().empty() || !rows().empty(); }));
     CHECK(rows().empty());
     CHECK(logs("input_stopped", "offsets 0 to 0 were removed unread"));
+}
+
+TEST_CASE_FIXTURE(job_on_empty_table, "an empty partition without an end goes on, and warns") {
+    table.tells_end_if_empty = false;
+    run_while_empty();
+    table.end = 3;
+    const auto next = start();
+    REQUIRE(next->reaches([&] { return !next->loop.problems().empty() || rows().size() == 2; }));
+    REQUIRE(rows() == lines{"row1", "row2"});
+    CHECK(letters() == lines{"lost 0"});
+    CHECK(logs("records_lost", "any that it had before offset 1"));
 }
 
 TEST_CASE_FIXTURE(consumer_job, "only on_tombstone gets tombstones through a format, and once") {

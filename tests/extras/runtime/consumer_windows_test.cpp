@@ -1,80 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "driver_job.hpp"
-
-#include <crdt/g_counter.hpp>
-#include <crdt/g_set.hpp>
+#include "windowed_job.hpp"
 
 #include <stdexcept>
 
 namespace driver_test {
 namespace {
-
-struct totals {
-    BOOST_HANA_DEFINE_STRUCT(totals, (crdt::g_counter, clicks), (crdt::g_set<std::string>, users));
-    bool operator==(const totals&) const = default;
-};
-struct fewer_totals {
-    BOOST_HANA_DEFINE_STRUCT(fewer_totals, (crdt::g_counter, clicks));
-    bool operator==(const fewer_totals&) const = default;
-};
-
-struct settings {
-    std::uint32_t partitions = 2;
-    std::chrono::seconds size = 60s; ///< 0: only the total
-    extras::consumer_options timing = {};
-    extras::test_checkpoint from = {};
-};
-
-/// A row has a window's start, clicks and users.
-template <class Totals = totals>
-struct windowed_job {
-    extras::consumer_driver<std::string, Totals> test;
-    extras::consumer_base<Totals>& loop = test.loop();
-    extras::test_topic& clicks;
-    bool has_windows;
-    bool adds_users_to_total = false, throws_once = false;
-    std::size_t max_user_bytes = std::string::npos;
-
-    explicit windowed_job(const settings& given = {})
-        : test(given.from, given.timing),
-          clicks(test.topic(given.partitions)),
-          has_windows(given.size != 0s) {
-        loop.read("clicks", clicks, [this](const consumer_record& click) { on_click(click); });
-        if (!has_windows) return;
-        loop.on_window(given.size, [this](auto group, timestamp start, const Totals& all) {
-            std::string row = text_of(start) + ':' + crdt::to_string(all.clicks.value());
-            if constexpr (requires { all.users; }) row += '/' + std::to_string(all.users.size());
-            test.output().emit(group, row);
-            if (std::exchange(throws_once, false)) throw std::domain_error("once");
-        });
-    }
-    void on_click(const consumer_record& click) {
-        const auto add = [&](Totals& part, bool adds_user) {
-            part.clicks.increment(loop.id_of(click.group));
-            if constexpr (requires { part.users; })
-                if (adds_user)
-                    part.users.add(loop.id_of(click.group),
-                                   std::string(click.key.substr(0, max_user_bytes)));
-        };
-        add(loop.total(click.group), adds_users_to_total);
-        if (!has_windows) return;
-        if (Totals* part = loop.window(click.group, click.event_time))
-            add(*part, true);
-        else
-            loop.reject(click, "its window is closed");
-    }
-    void click(std::uint32_t partition, std::chrono::seconds time, std::string user = "anna") {
-        clicks.push(partition, {.key = std::move(user), .timestamp = noon + time});
-    }
-    void click_everywhere(std::chrono::seconds time) {
-        for (std::uint32_t p = 0; p < clicks.partitions(); ++p) click(p, time);
-    }
-    lines commit() {
-        test.commit();
-        return take_rows(test);
-    }
-    crdt::uint128 total() const { return loop.committed_total().value.value().clicks.value(); }
-};
 
 TEST_CASE("a window comes once the slowest group has closed it, with the merge of all") {
     windowed_job job;

@@ -35,6 +35,14 @@ bool has_logged(auto& driver, const std::string& event) {
     return std::ranges::count(driver.log(), event, &extras::log_record::event) != 0;
 }
 
+/// The messages of this event, one after the other.
+std::string logged(auto& driver, const std::string& event) {
+    std::string all;
+    for (const extras::log_record& each : driver.log())
+        if (each.event == event) all += each.message + '\n';
+    return all;
+}
+
 /// One partition, which a test can replace or make unreadable.
 struct unreliable_topic {
     lines records;

@@ -295,6 +295,14 @@ TEST_CASE_FIXTURE(stopped_consumer, "a seek to offset 0 accepts a topic that was
     CHECK(position("clicks/0") == "offset=0 last=0 digest=0 generation=0 rules=2");
 }
 
+TEST_CASE_FIXTURE(stopped_consumer, "a seek can forget the topic's id at any offset") {
+    CHECK(seek({"clicks/0", "17", "--forget-topic-id"}) ==
+          "0 clicks/0 continues at offset 17, in epoch 3; the topic's id is forgotten\n");
+    CHECK(position("clicks/0") == "offset=17 last=17 digest=0 generation=0 rules=2");
+    CHECK(seek({"--forget-topic-id", "clicks/0", "3"}) == Contains("1 clicks/0 is at offset 17"));
+    CHECK(seek({"--forget-topic-id", "clicks/0", "3", "--backwards"}) == Contains("offset 3,"));
+}
+
 TEST_CASE_FIXTURE(stopped_consumer, "a seek gives a new partition the rules of its job") {
     CHECK(seek({"clicks/2", "1"}) == Contains("offset 0 is skipped"));
     CHECK(position("clicks/2") == "offset=1 last=1 digest=0 generation=0 rules=2");

@@ -28,6 +28,7 @@ class Answer(NamedTuple):
 
 def count_clicks(lines: list[Line]) -> Answer:
     watermarks: dict[int, datetime] = defaultdict(lambda: datetime.min)
+    previous: dict[int, datetime] = {}
     clicks: dict[datetime, list[tuple[str, str]]] = defaultdict(list)
     dead_letters = []
     for partition, text in lines:
@@ -36,7 +37,10 @@ def count_clicks(lines: list[Line]) -> Answer:
             continue
         at, user, page = text.split(",")
         time = datetime.fromisoformat(at[:-1])
-        watermarks[partition] = max(watermarks[partition], time - DELAY)
+        if partition in previous:
+            reached = min(previous[partition], time) - DELAY
+            watermarks[partition] = max(watermarks[partition], reached)
+        previous[partition] = time
         start = time.replace(second=0)
         if start + MINUTE <= watermarks[partition]:
             dead_letters.append(text)
@@ -62,7 +66,7 @@ def compare(found: Answer, expected: Answer) -> Iterator[tuple[bool, str]]:
     pairs = [(got, by_start[got.start]) for got in found.minutes if got.start in by_start]
     yield all(got.clicks == wanted.clicks for got, wanted in pairs), "their clicks are exact"
     yield (all(got.top_pages == wanted.top_pages for got, wanted in pairs),
-           "their top pages are exact, as they must be for up to 30 pages")
+           "their top pages are exact, as they must be for so few pages")
     error = max((abs(got.users / wanted.users - 1) for got, wanted in pairs), default=1)
     yield (error <= USERS_TOLERANCE,
            f"their users are estimates, at most {error:.1%} off; {USERS_TOLERANCE:.0%} is allowed")

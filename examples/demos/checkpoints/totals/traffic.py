@@ -9,7 +9,7 @@ START = datetime(2024, 5, 1, 12)
 # A name is text: these are not one number, nor parts of a URL.
 ODD_USERS = ["007", "7", "7.0", "zoë b/c?d=100%"]
 USERS = ["anna", *ODD_USERS, *(f"user{number}" for number in range(5000))]
-# A top<3> has 30 counters, so it counts this many pages exactly.
+# The job's sketch has more counters than that, so it counts the pages exactly.
 PAGES = ["/", "/cart", "/search", *(f"/item/{number}" for number in range(27))]
 
 
@@ -61,7 +61,8 @@ class Traffic:
         return click(max(0, second - (120 if is_late else chance.randrange(4))), user, page)
 
     def finish(self) -> list[Line]:
-        """The rest of this minute, and in each partition a later click that closes it."""
+        """The rest of this minute, and in each partition two later clicks that close it."""
         end = (self.second // 60 + 1) * 60
         one_of_each = {partition_of(user): user for user in USERS}.values()
-        return [*self.until(end), *(click(end + 30, user, "/") for user in one_of_each)]
+        later = [click(end + 30, user, "/") for user in one_of_each]
+        return [*self.until(end), *later, *later]

@@ -23,8 +23,13 @@ class input_seek {
 public:
     using stored_job = stream::detail::checkpointing::stored_job;
 
-    input_seek(std::string input, const std::string& offset, bool may_go_back)
-        : input_(std::move(input)), may_go_back_(may_go_back) {
+    struct options {
+        bool may_go_back = false;
+        bool forgets_topic_id = false;
+    };
+
+    input_seek(std::string input, const std::string& offset, const options& how)
+        : input_(std::move(input)), options_(how) {
         const char* const end = offset.data() + offset.size();
         const auto parsed = std::from_chars(offset.data(), end, offset_);
         if (parsed.ec != std::errc() || parsed.ptr != end || offset_ > INT64_MAX)
@@ -44,14 +49,15 @@ public:
             position.last = position.offset = offset_;
             position.digest = 0;
             // Reading from offset 0 skips nothing, so the topic may be a recreated one.
-            if (offset_ == 0) position.generation = 0;
+            if (offset_ == 0 || options_.forgets_topic_id) position.generation = 0;
             position_ = position.text();
             move_input(next, input_, position_);
             written_ = next.last_rollback;
             return true;
         });
         return input_ + " continues at offset " + std::to_string(offset_) + ", in epoch " +
-               std::to_string(written_.value().second) + consequence();
+               std::to_string(written_.value().second) + consequence() +
+               (options_.forgets_topic_id ? "; the topic's id is forgotten" : "");
     }
 
 private:
@@ -68,7 +74,7 @@ private:
         if (current.latest().has_ended(input_))
             throw std::runtime_error(input_ + " has ended; roll the job back first");
         const read_position position = stored_position(current);
-        if (offset_ < position.offset && !may_go_back_)
+        if (offset_ < position.offset && !options_.may_go_back)
             throw std::runtime_error(input_ + " is at offset " + std::to_string(position.offset) +
                                      " already; with --backwards, records are handled again");
         return position;
@@ -128,7 +134,7 @@ private:
 
     std::string input_;
     std::uint64_t offset_ = 0;
-    bool may_go_back_;
+    options options_;
 
     // Of the last write.
     std::optional<head::epoch_name> written_;

@@ -208,13 +208,12 @@ private:
                 {"metadata.max.age.ms", "900000"}};
     }
 
-    // The queue is short, since kafka_fetcher reads ahead. Older clients ignore what they lack.
+    // The queue is short, since kafka_fetcher reads ahead.
     void prepare(rd_kafka_conf_t* made, const kafka_settings& given) {
         kafka_settings defaults{{"queued.min.messages", "60000"},
                                 {"queued.max.messages.kbytes", "8192"},
                                 {"fetch.max.bytes", "1000000"},
-                                {"fetch.wait.max.ms", "100"},
-                                {"fetch.queue.backoff.ms", "5"}};
+                                {"fetch.wait.max.ms", "100"}};
         // Only a request for metadata shows that a fetch has failed. Newer clients send it at once.
         if (rd_kafka_version() < 0x02030000)
             defaults.emplace_back("topic.metadata.refresh.fast.interval.ms", "10");

@@ -99,7 +99,12 @@ public:
                                         "sasl.password, not in the address of a broker");
         for (const auto& [key, value] : given) note_secret(key, value);
         kafka_owned<rd_kafka_conf_t, rd_kafka_conf_destroy> made(rd_kafka_conf_new());
-        if (delivered == nullptr) set(made.get(), "check.crcs", "true");
+        if (delivered == nullptr) {
+            set(made.get(), "check.crcs", "true");
+            // By default a full queue holds its partition back for a second, before 2.10 even
+            // after a seek. Clients before 2.2 lack the setting.
+            rd_kafka_conf_set(made.get(), "fetch.queue.backoff.ms", "5", nullptr, 0);
+        }
         if (is_silent(given)) rd_kafka_conf_set_log_cb(made.get(), nullptr);
         if (configure) configure(made.get());
         for (const auto& [key, value] : given) set(made.get(), key, value);

@@ -55,7 +55,7 @@ public:
     kafka_lane(kafka_lane_context& context, bool is_shared)
         : context_(context), is_shared_(is_shared), key_topic_(context.job + ".partition-keys") {}
 
-    /// Calls write(kafka_transaction&, row) for the rows of the steps.
+    /// Calls write(slot, kafka_transaction&, row) for the rows of the steps.
     template <class Steps, class Write>
     kafka_outcome perform(const kafka_operation& next, const Steps& steps, Write& write) {
         kafka_outcome outcome;
@@ -145,7 +145,7 @@ private:
             try {
                 for (std::size_t i = first; i < (std::min)(end, step.outputs.size()); ++i) {
                     const auto& row = step.outputs[i];
-                    write(transaction, row);
+                    write(step.slot, transaction, row);
                 }
             } catch (...) {
                 // An error of the producer may be about an earlier step's row.

@@ -16,6 +16,7 @@ namespace consumer_simulation {
 /// What queries may see of a commit.
 struct visible_state {
     plain_totals total;
+    std::uint64_t canary_calls = 0;
     std::map<std::uint32_t, std::map<std::string, std::uint64_t>> clicks; ///< by group and user
 };
 
@@ -25,7 +26,7 @@ class aggregates_oracle {
 public:
     aggregates_oracle(stage& on, job& its) : on_(&on), job_(&its) {}
 
-    void on_call(std::uint64_t generation, std::uint32_t id, const call& row) {
+    void on_call(std::uint32_t id, const call& row) {
         if (row.source == clicks) visible_.clicks[id][row.key] = row.count;
         if (row.source == timer) visible_.clicks[id].erase(row.key);
         if (row.source == window) return on_window(row);
@@ -34,8 +35,9 @@ public:
         group& its = groups_[id];
         check_rates(its, *row.aggregated);
         if (row.source == reminder) return on_reminder(its, row);
-        if (row.source == tick) return on_tick(its, generation, row);
+        if (row.source == tick) return on_tick(its, row);
         if (row.aggregated->reminder) its.reminders.emplace(*row.aggregated->reminder, row.key);
+        check_period(its, row);
         on_addition(id, row);
     }
 
@@ -60,12 +62,16 @@ private:
     struct group {
         std::set<std::pair<std::int64_t, std::string>> reminders;
         rate_offsets rates = {};
-        std::int64_t last_tick = 0; ///< the start of its period
-        std::uint64_t tick_generation = 0;
+        std::int64_t last_tick = 0;     ///< the start of its period
+        std::int64_t last_reminder = 0; ///< by the clock
     };
 
     void on_addition(std::uint32_t id, const call& row) {
         visible_.total.add(id, row);
+        if (row.aggregated->is_by_canary) {
+            ++visible_.canary_calls;
+            ++on_->seen["call of a canary with a new field"];
+        }
         const std::int64_t start = row.time - row.time % job_->window_size.count();
         const bool has_stream = id < job_->topics[clicks].partitions.size() || !job_->has_table;
         if (!row.aggregated->is_in_window) {
@@ -109,16 +115,20 @@ private:
                "a timer by the clock repeats, or is not the earliest");
         expect(row.clock >= row.time, "a timer by the clock has fired early");
         its.reminders.erase(its.reminders.begin());
+        its.last_reminder = row.clock;
         ++on_->seen["timer by the clock"];
     }
-    /// Since `every` stores nothing, the next owner may have the same period once more.
-    void on_tick(group& its, std::uint64_t generation, const call& row) const {
+    void on_tick(group& its, const call& row) const {
         const std::int64_t period = row.clock - row.clock % tick_period.count();
-        expect(its.tick_generation != generation || period > its.last_tick,
-               "a period comes twice in one generation");
+        expect(period > its.last_tick, "a period comes twice");
         its.last_tick = period;
-        its.tick_generation = generation;
         ++on_->seen["period"];
+    }
+    /// A period's call comes before its records, unless they take turns with overdue reminders.
+    static void check_period(const group& its, const call& row) {
+        expect(its.last_tick == 0 || row.clock < its.last_tick + tick_period.count() ||
+                   row.clock == its.last_reminder,
+               "a period has no call");
     }
     static void check_rates(group& its, const aggregated_call& call) {
         for (std::size_t partition = 0; partition < rate_partitions; ++partition)

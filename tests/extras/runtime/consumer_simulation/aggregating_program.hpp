@@ -3,6 +3,7 @@
 
 #include "worker.hpp"
 
+#include <concepts>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -13,10 +14,16 @@ namespace consumer_simulation {
 /// The job with all that a consumer offers. Each record and session timer also goes into its window
 /// and the running total, some clicks set a timer by the clock, and each worker reads the rates.
 /// Between its turns it queries its own state, and compares the answers with the ledger.
-class aggregating_program final : public program<newer_row, totals> {
+template <class Totals>
+class aggregating_program final : public program<newer_row, Totals> {
+    using base = program<newer_row, Totals>;
+    using base::busy_, base::consumer_, base::job_, base::link_, base::on_, base::sessions_;
+    using base::call_at, base::emit, base::handicap, base::ms_of, base::owns, base::state_;
+    static constexpr bool is_canary = std::same_as<Totals, canary_totals>;
+
 public:
     aggregating_program(stage& on, job& its, sink_link& link, bool reads_audit)
-        : program(on, its, link, reads_audit) {
+        : base(on, its, link, reads_audit) {
         consumer_.read_everywhere("rates", rates_source_,
                                   std::bind_front(&aggregating_program::on_rate, this));
         consumer_.on_window(its.window_size,
@@ -35,9 +42,9 @@ private:
         expect(rate.offset == next++, "a rate is skipped or repeated");
         busy_ += handicap.call_time;
     }
-    void on_window(std::uint32_t group, stream::timestamp start, const totals& all) {
+    void on_window(std::uint32_t group, stream::timestamp start, const Totals& all) {
         call result = call_at(window, start);
-        result.totals = all.plain();
+        result.totals = plain(all);
         emit(group, result);
     }
     void on_reminder(std::uint32_t group, stream::timestamp time, const std::string& key) {
@@ -53,10 +60,11 @@ private:
         result.rates = rates_;
         if (row.source > timer) return;
 
-        totals* const part = consumer_.window(group, stream::timestamp(millis(row.time)));
-        if (part != nullptr) part->add(consumer_.id_of(group), group, row);
+        Totals* const part = consumer_.window(group, stream::timestamp(millis(row.time)));
+        if (part != nullptr) add_call(*part, consumer_.id_of(group), group, row);
         result.is_in_window = part != nullptr;
-        consumer_.total(group).add(consumer_.id_of(group), group, row);
+        add_call(consumer_.total(group), consumer_.id_of(group), group, row);
+        result.is_by_canary = is_canary;
 
         if (row.source != clicks || !on_.one_in(4)) return;
         // The distant ones must not delay the end of the job.
@@ -68,7 +76,8 @@ private:
     bool has_rates_before(millis time) const {
         for (std::size_t partition = 0; partition < rate_partitions; ++partition) {
             const partition_log& log = job_.rates.partitions[partition];
-            if (rates_[partition] < log.end() && log.entries[rates_[partition]].written < time)
+            if (rates_[partition] < log.stable_end() &&
+                log.entries[rates_[partition]].written < time)
                 return false;
         }
         return true;
@@ -115,11 +124,13 @@ private:
         ++on_.seen["query"];
     }
     void query_total() {
-        const extras::query_answer<totals> answer = consumer_.committed_total();
+        const extras::query_answer<Totals> answer = consumer_.committed_total();
         if (!answer.is_here) return;
-        const plain_totals total = answer.value.value().plain();
+        const Totals& total = answer.value.value();
         const auto matches = [&](const visible_state& committed) {
-            return committed.total == total;
+            if constexpr (is_canary)
+                if (total.canary_calls.value() != committed.canary_calls) return false;
+            return committed.total == plain(total);
         };
         expect(link_.commits.has_state(answer.epoch, matches),
                "the running total is not that of its epoch");
@@ -128,7 +139,7 @@ private:
     }
 
     topic_source rates_source_{on_, job_.rates};
-    stream::timer_table<std::string> reminders_ = state_.timers<std::string>(4);
+    stream::timer_table<std::string> reminders_ = state_.template timers<std::string>(4);
     rate_offsets rates_ = {};
     millis started_ = on_.now();
     millis next_query_{0};

@@ -18,15 +18,18 @@ inline millis closing_time(world& w, const producers& writers, input_id input, s
     const bool has_transactions = input.first == profiles && writers.transaction_time != 0ms;
     millis time = forever;
     // A record that is written two delays after the end passes it, however early its time is.
-    if (timing.idle != 0ms && !has_transactions)
+    if (timing.idle != 0ms && !timing.idle_follows_inputs && !has_transactions)
         time = millis(end) - start_of_run + 2 * timing.delay + timing.idle;
 
     const partition_log& log = w.around.log_of(input);
+    bool has_previous_passed = false;
     for (std::uint64_t offset = 0; offset < log.stable_end(); ++offset) {
         const log_entry& entry = log.entries[offset];
-        if (entry.is_record && entry.time - timing.delay.count() >= end &&
-            !w.sink.is_lost(input, offset))
+        if (!entry.is_record || w.sink.is_lost(input, offset)) continue;
+        const bool has_passed = entry.time - timing.delay.count() >= end;
+        if (has_passed && (has_previous_passed || !timing.watermark_needs_two_records))
             return std::min(time, entry.committed);
+        has_previous_passed = has_passed;
     }
     return time;
 }
@@ -48,7 +51,8 @@ inline bool are_windows_on_time(world& w, const producers& writers, millis bound
         if (w.around.summary_bytes) last = std::max(last, w.commits.aggregates().last_window_at());
         return w.now() <= last + bound;
     }
-    const millis timeout = std::chrono::ceil<millis>(w.options.epoch_timeout);
+    millis timeout = std::chrono::ceil<millis>(w.options.epoch_timeout);
+    if (w.around.timing.idle_follows_inputs) timeout += 4 * w.around.timing.idle;
     const millis last_restore = w.commits.generation_starts.rbegin()->second;
     if (w.now() <= std::max(first, last_restore) + timeout + bound) return true;
     const bool is_explained = w.shows("windows_waiting", "");

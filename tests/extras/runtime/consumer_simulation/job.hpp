@@ -38,7 +38,8 @@ using rate_offsets = std::array<std::uint64_t, rate_partitions>; ///< how far a 
 /// What a program with aggregates adds to a call. `reminder` is the time of a timer that it sets.
 struct aggregated_call {
     BOOST_HANA_DEFINE_STRUCT(aggregated_call, (bool, is_in_window),
-                             (std::optional<std::int64_t>, reminder), (rate_offsets, rates));
+                             (std::optional<std::int64_t>, reminder), (rate_offsets, rates),
+                             (bool, is_by_canary));
     friend bool operator==(const aggregated_call&, const aggregated_call&) = default;
 };
 /// `time` is the event time, or that of the timer or window. `clock` is that of the call.

@@ -146,6 +146,58 @@ inline void poison_record(schedule& w) {
     w.finish();
 }
 
+/// A new worker can read the head, but no object. A rollout would wait for it to be ready.
+inline void unreadable_objects(schedule& w) {
+    const std::size_t node = w.workers.size();
+    w.add_worker();
+    w.workers[node].can_read_objects = false;
+    const millis bound = recovery_bound(w) + w.output_bound();
+    w.expect_progress(bound, bound);
+    for (int left = 10; left > 0; --left) {
+        expect(!w.status_of(node).unready_cause.empty(), "a worker that cannot read is ready");
+        w.expect_progress(3s, w.output_bound());
+    }
+    w.workers[node].can_read_objects = true;
+    w.await_recovery();
+    w.finish();
+}
+
+/// No disk has room for a failover copy.
+inline void small_disks(schedule& w) {
+    w.set_copies(copies::for_failover, 5s);
+    w.options.failover_budget_bytes = 1;
+    w.deploy(w.around.timing);
+    w.await_recovery();
+    const auto played = w.seen["copy played"]; // an empty journal fits, and is never played
+    w.expect_progress(settling_time + 5s, w.output_bound());
+    expect(w.seen["copy played"] == played, "a failover copy exceeds the budget");
+    const auto says_so = [&](std::size_t node) {
+        return std::ranges::count(w.status_of(node).problem_events, "copies_missing") != 0;
+    };
+    expect(std::ranges::any_of(w.running(), says_so), "no problem names the missing copies");
+    w.kill(w.running()[w.below(3)]);
+    const millis bound = recovery_bound(w) + w.output_bound();
+    w.expect_progress(bound + 5s, bound);
+    w.finish();
+}
+
+/// A rollout with a new field in the totals is taken back, and one of its workers stays longer.
+inline void withdrawn_field(schedule& w) {
+    for (const std::size_t node : w.running()) {
+        version wider = w.workers[node].runs;
+        wider.has_new_field = true;
+        w.start(wider);
+        w.stop(node);
+    }
+    w.await_recovery();
+    for (const std::size_t node : w.running()) {
+        w.add_worker();
+        w.one_in(2) ? w.stop(node) : w.kill(node);
+        w.run_for(15s);
+    }
+    w.finish();
+}
+
 /// Without new records nothing is rewritten by chance, so only a repair helps.
 inline void lost_checkpoint(schedule& w) {
     w.writers.stop();
@@ -155,20 +207,5 @@ inline void lost_checkpoint(schedule& w) {
     for (const std::size_t node : w.running()) w.restart(node);
     w.finish();
 }
-
-/// A sample plays the first three. Only a job with aggregates plays the last.
-inline const std::array<std::pair<const char*, void (*)(schedule&)>, 11> lasting_faults{{
-    {"poison record", poison_record},
-    {"recreated topic", recreated_topic},
-    {"quiet stream", quiet_stream},
-    {"cut link", cut_link},
-    {"worker without the store", worker_without_store},
-    {"slow handlers", slow_handlers},
-    {"lost records", lost_records},
-    {"open transaction", open_transaction},
-    {"broker away", broker_away},
-    {"sink away", sink_away},
-    {"lost checkpoint", lost_checkpoint},
-}};
 
 } // namespace consumer_simulation

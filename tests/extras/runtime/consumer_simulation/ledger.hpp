@@ -34,7 +34,7 @@ public:
     }
     void on_commit(std::uint64_t generation, std::uint64_t epoch) {
         for (const auto& [group, row] : uncommitted_[{epoch, generation}]) {
-            history_.aggregates.on_call(generation, group, row);
+            history_.aggregates.on_call(group, row);
             history_.rows[group].push_back(row);
         }
         uncommitted_.erase(uncommitted_.begin(), uncommitted_.lower_bound({epoch + 1, 0}));

@@ -67,7 +67,10 @@ public:
     }
 
 private:
-    std::variant<stream::checkpointer<>, stream::checkpointer<extras::detail::job_summary<totals>>>
+    template <class Totals>
+    using with_totals = stream::checkpointer<extras::detail::job_summary<Totals>>;
+
+    std::variant<stream::checkpointer<>, with_totals<totals>, with_totals<canary_totals>>
         checkpoints_;
     bool has_joined_ = false;
 };

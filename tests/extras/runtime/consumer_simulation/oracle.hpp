@@ -82,7 +82,7 @@ private:
         std::map<std::string, std::string> profiles;
         std::map<std::string, session> sessions;
         std::set<std::pair<std::int64_t, std::string>> timers;
-        std::int64_t last_timer = 0;
+        std::int64_t last_timer = 0, last_click = 0;
     };
 
     /// The partitions of "audit" that existed at first begin where the first handler was called.
@@ -171,8 +171,11 @@ private:
     }
     void on_click(group& its, const log_entry& click, const call& row) const {
         expect(click.time >= its.last_timer || row.is_late, "a timer has fired early");
+        const std::int64_t previous = std::exchange(its.last_click, click.time);
+        const std::int64_t reached =
+            job_.timing.watermark_needs_two_records ? std::min(previous, click.time) : click.time;
         if (job_.has_table && !its.timers.empty())
-            expect(its.timers.begin()->first > click.time - job_.timing.delay.count(),
+            expect(its.timers.begin()->first > reached - job_.timing.delay.count(),
                    "a table holds back a timer");
 
         session& open = its.sessions[click.key];

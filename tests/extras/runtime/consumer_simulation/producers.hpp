@@ -19,6 +19,10 @@ public:
     bool has_quiet_profiles = false;
     /// Nothing is written to these, and a transaction that is open there stays so.
     std::set<input_id> silent;
+    /// The records for these are kept back until resume().
+    std::map<input_id, std::vector<log_entry>> backlogs;
+    /// All records of these inputs have that time.
+    std::map<input_id, millis> stuck_clocks;
 
     void start() {
         write_all();
@@ -52,6 +56,10 @@ public:
     }
     void stop() {
         is_running_ = false;
+        stop_transactions();
+    }
+    void stop_transactions() {
+        transaction_time = 0ms;
         for (partition_log& log : job_.topics[profiles].partitions)
             log.end_transaction(true, on_.now());
     }
@@ -59,15 +67,26 @@ public:
         partition_log& log = job_.log_of(input);
         if (is_in_transaction && !log.open_from) log.open_from = log.end();
         const millis disorder = input.first == clicks ? on_.between(0ms, job_.timing.delay) : 0ms;
-        const millis time = start_of_run + on_.now() - age - disorder;
+        const millis time =
+            stuck_clocks.contains(input) ? stuck_clocks[input] : time_now() - disorder;
         const bool is_tombstone = input.first == profiles && on_.one_in(5);
-        log.entries.push_back({.is_record = true,
-                               .written = on_.now(),
-                               .committed = log.open_from ? forever : on_.now(),
-                               .time = time.count(),
-                               .key = "user " + std::to_string(on_.below(users)),
-                               .value = is_tombstone ? "" : std::to_string(++written_)});
+        auto& entries = backlogs.contains(input) ? backlogs[input] : log.entries;
+        entries.push_back({.is_record = true,
+                           .written = on_.now(),
+                           .committed = log.open_from ? forever : on_.now(),
+                           .time = time.count(),
+                           .key = "user " + std::to_string(on_.below(users)),
+                           .value = is_tombstone ? "" : std::to_string(++written_)});
     }
+    void resume(input_id input) {
+        for (log_entry& each : backlogs.at(input)) {
+            each.written = each.committed = on_.now();
+            job_.log_of(input).entries.push_back(std::move(each));
+        }
+        backlogs.erase(input);
+    }
+    /// The event time of a record that is written now, and in order.
+    millis time_now() const { return start_of_run + on_.now() - age; }
 
 private:
     void write_all() {
@@ -83,7 +102,7 @@ private:
         on_.after(on_.between(10ms, 300ms), [this] { write_all(); });
     }
     void end_transactions() {
-        if (!is_running_) return;
+        if (transaction_time == 0ms) return;
         for (std::uint32_t p = 0; p < job_.topics[profiles].partitions.size(); ++p) {
             if (silent.contains({profiles, p})) continue;
             job_.log_of({profiles, p}).end_transaction(!always_aborts && !on_.one_in(4), on_.now());

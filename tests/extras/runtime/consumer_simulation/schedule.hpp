@@ -17,6 +17,13 @@ inline constexpr std::size_t max_partitions = 4;
 /// Whether the job has windows, a running total, queries, rates and timers by the clock.
 enum class aggregates : std::uint8_t { never, from_the_start, after_a_rollout };
 
+/// With the options that protect against outages and outliers.
+inline extras::consumer_options with_robust_time(extras::consumer_options timing, millis idle) {
+    timing.idle = idle;
+    timing.idle_follows_inputs = timing.watermark_needs_two_records = true;
+    return timing;
+}
+
 class schedule : public world {
 public:
     schedule(std::uint64_t seed, aggregates when, bool draws_copies)
@@ -60,6 +67,23 @@ public:
         if (has_copies()) ++seen["kill with copies"];
         kill(node);
         start(current_);
+    }
+    /// Replaces all workers at once, with a program that has these options.
+    void deploy(const extras::consumer_options& timing) {
+        for (const std::size_t node : running()) kill(node);
+        around.timing = timing;
+        while (running().size() < 3) start(current_);
+        await(3min, "the workers never form a generation", [this] { return are_all_members(); });
+    }
+    void add_worker() { start(current_); }
+    void replace(std::size_t node) {
+        start(current_);
+        stop(node);
+    }
+    /// Whether a stream may hold up the windows for a timeout, although nothing has failed.
+    bool may_hold_up_windows() const {
+        if (around.timing.idle == 0ms) return !around.has_table || !writers.silent.empty();
+        return !around.has_table && writers.transaction_time != 0ms;
     }
 
     /// From a record's commit to its row, without a fault: two intervals, the time that the source,
@@ -121,6 +145,7 @@ private:
         around.timing.accept_loss = one_in(3);
         writers.age = one_in(2) ? 0ms : 1h;
         if (writers.age == 0ms && one_in(2)) around.timing.idle = 2s;
+        if (one_in(4)) around.timing = with_robust_time(around.timing, 2s);
         if (one_in(2)) writers.transaction_time = between(200ms, 2s);
         writers.always_aborts = one_in(8);
         writers.has_quiet_profiles = one_in(4);
@@ -153,6 +178,7 @@ private:
     void draw_copies() {
         const copies kept = one_in(3) ? copies::for_rescales : copies::for_failover;
         set_copies(kept, between(100ms, one_in(3) ? 2s : 20s));
+        options.failover_budget_bytes = one_in(3) ? std::optional(below(50'000)) : std::nullopt;
     }
     /// In a younger generation, members keep only the failover copies that they happen to have.
     void sometimes_settle() {
@@ -163,8 +189,9 @@ private:
 
     bool is_on_time(millis bound, std::optional<std::uint32_t> except = {}) {
         // Otherwise the guide makes no promise for timers that no later click fires.
-        const bool follows_clock =
-            around.timing.idle != 0ms && (around.has_table || writers.transaction_time == 0ms);
+        const bool follows_clock = around.timing.idle != 0ms &&
+                                   !around.timing.idle_follows_inputs &&
+                                   (around.has_table || writers.transaction_time == 0ms);
         const millis due = start_of_run + now() - around.timing.idle - around.timing.delay - bound;
         for (const input_id& input : around.inputs()) {
             if (input.second == except) continue;
@@ -252,7 +279,8 @@ private:
         }
     }
     void try_canary(millis length) {
-        start({.is_newer = true, .has_aggregates = has_aggregates_ && !one_in(3)});
+        const bool has_aggregates = has_aggregates_ && !one_in(3);
+        start({true, has_aggregates, has_aggregates && !one_in(4)});
         after(length, [this, node = workers.size() - 1] { kill(node); });
     }
     /// The tables grow before the stream.

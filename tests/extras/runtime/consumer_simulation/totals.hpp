@@ -38,17 +38,26 @@ struct totals {
                              (joinery::crdt::g_counter, checksum),
                              (joinery::crdt::g_set<std::string>, users));
     friend bool operator==(const totals&, const totals&) = default;
-
-    void add(joinery::crdt::replica_id self, std::uint32_t group, const auto& call) {
-        calls.increment(self);
-        checksum.increment(self, checksum_of(group, call));
-        users.add(self, call.key);
-    }
-    plain_totals plain() const {
-        return {static_cast<std::uint64_t>(calls.value()),
-                static_cast<std::uint64_t>(checksum.value()),
-                {users.begin(), users.end()}};
-    }
 };
+/// The new field counts the calls of this program.
+struct canary_totals {
+    BOOST_HANA_DEFINE_STRUCT(canary_totals, (joinery::crdt::g_counter, calls),
+                             (joinery::crdt::g_counter, checksum),
+                             (joinery::crdt::g_set<std::string>, users),
+                             (joinery::crdt::g_counter, canary_calls));
+    friend bool operator==(const canary_totals&, const canary_totals&) = default;
+};
+
+void add_call(auto& to, joinery::crdt::replica_id self, std::uint32_t group, const auto& call) {
+    to.calls.increment(self);
+    to.checksum.increment(self, checksum_of(group, call));
+    to.users.add(self, call.key);
+    if constexpr (requires { to.canary_calls; }) to.canary_calls.increment(self);
+}
+plain_totals plain(const auto& all) {
+    return {static_cast<std::uint64_t>(all.calls.value()),
+            static_cast<std::uint64_t>(all.checksum.value()),
+            {all.users.begin(), all.users.end()}};
+}
 
 } // namespace consumer_simulation

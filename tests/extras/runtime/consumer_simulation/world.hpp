@@ -13,6 +13,7 @@ namespace consumer_simulation {
 struct version {
     bool is_newer = false; ///< it reads "audit"
     bool has_aggregates = false;
+    bool has_new_field = false; ///< in its totals
 
     friend bool operator==(const version&, const version&) = default;
 };
@@ -31,6 +32,7 @@ public:
         std::unique_ptr<worker> program;
         version runs;
         bool is_dead = false, is_leaving = false, has_store = true;
+        bool can_read_objects = true;
         bool warms_up = false;
         millis frozen_until{0};
     };
@@ -90,9 +92,12 @@ public:
         for (const std::size_t other : running()) settings.seeds.push_back(name_of(other));
         process& added = workers.emplace_back(process{.program = {}, .runs = runs});
         added.warms_up = options.warm_up_timeout.has_value();
-        if (runs.has_aggregates)
+        if (runs.has_new_field)
+            added.program = std::make_unique<aggregating_program<canary_totals>>(
+                *this, around, link, runs.is_newer);
+        else if (runs.has_aggregates)
             added.program =
-                std::make_unique<aggregating_program>(*this, around, link, runs.is_newer);
+                std::make_unique<aggregating_program<totals>>(*this, around, link, runs.is_newer);
         else if (runs.is_newer)
             added.program = std::make_unique<program<newer_row>>(*this, around, link, true);
         else
@@ -243,7 +248,10 @@ private:
         }
     }
     void serve(std::size_t node, request asked) {
-        if (!has_store || !workers[node].has_store)
+        const bool is_unreadable = !workers[node].can_read_objects &&
+                                   asked.what == request::kind::get &&
+                                   asked.lane == request::purpose::state;
+        if (!has_store || !workers[node].has_store || is_unreadable)
             store_.inject(testing::memory_store::fault::unavailable);
         asked.perform(store_);
         if (is_lost_to_standby(node, asked)) ++seen["follower misses an object"];

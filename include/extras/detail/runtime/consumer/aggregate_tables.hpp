@@ -4,6 +4,7 @@
 #include "../../../../crdt/lattice.hpp"
 #include "../../../../stream/keyed_state.hpp"
 #include "../../../../wire/codec.hpp"
+#include "window_sizes.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -16,41 +17,63 @@
 
 namespace joinery::extras::detail {
 
-/// The start and the end of a window, in milliseconds since 1970.
-using window_key = std::pair<std::int64_t, std::int64_t>;
-
-inline std::string window_name(std::int64_t start) {
-    return "the window that starts at " + std::to_string(start) + " ms since 1970";
-}
-
 /// The tables of job-wide windows and totals, and which of their values this epoch has changed.
 template <class Totals>
 class aggregate_tables {
     using reserved = stream::detail::keyed::reserved_table;
+    using total_table = stream::keyed_table<std::uint8_t, Totals>;
 
 public:
     using window_table = stream::ordered_table<window_key, Totals>;
 
+    /// A group's part of a window.
+    struct part_size {
+        std::uint32_t group = 0;
+        window_key window = {};
+        std::size_t bytes = 0;
+
+        std::string name() const {
+            return "the part of key group " + std::to_string(group) + " in " +
+                   window_name(window.first);
+        }
+    };
+
     explicit aggregate_tables(stream::keyed_state& state)
-        : open(state.ordered_table<window_key, Totals>(reserved::open_windows)),
-          merged(state.ordered_table<window_key, Totals>(reserved::merged_windows)),
+        : open(add_table<window_table>(state, reserved::open_windows)),
+          merged(add_table<window_table>(state, reserved::merged_windows)),
           marks(state.table<std::uint8_t, std::pair<std::int64_t, std::int64_t>>(
               reserved::window_marks)),
-          totals_(state.table<std::uint8_t, Totals>(reserved::totals)) {}
+          drops_(state.table<std::uint8_t, std::int64_t>(reserved::totals_drops)),
+          totals_(add_table<total_table>(state, reserved::totals)) {}
+    aggregate_tables(const aggregate_tables&) = delete;
+    aggregate_tables& operator=(const aggregate_tables&) = delete;
+    ~aggregate_tables() = default;
 
     window_table open;   ///< each group's parts that it has not sent
     window_table merged; ///< in group 0: the merge of the parts that have been sent
     /// For each group: the size of its windows or 0, and the time until which they are closed.
     stream::keyed_table<std::uint8_t, std::pair<std::int64_t, std::int64_t>> marks;
 
-    /// The group's first window, if that ends by `time`.
+    /// A restore empties the windows and the total of each group whose last drop is earlier.
+    std::uint32_t requested_drop = 0;
+    std::uint32_t last_drop(std::uint32_t group) const {
+        return static_cast<std::uint32_t>(drops_.find(group, 0).value_or(0));
+    }
+    /// After a restore. Returns whether the number is new to this group.
+    bool note_drop(std::uint32_t group, std::uint32_t number) {
+        if (number == 0 || last_drop(group) >= number) return false;
+        drops_.put(group, 0, number);
+        return true;
+    }
+
+    /// The group's first window that ends by `time`.
     static std::optional<std::pair<window_key, Totals>>
     first_until(const window_table& table, std::uint32_t group, std::int64_t time) {
         std::optional<std::pair<window_key, Totals>> first;
         const window_key limit(time, (std::numeric_limits<std::int64_t>::min)());
         table.scan(group, {}, limit, [&](const window_key& key, const Totals& value) {
             if (key.second <= time) first.emplace(key, value);
-            return false;
+            return !first; // a longer window may hide shorter ones
         });
         return first;
     }
@@ -58,19 +81,25 @@ public:
     // The references hold until forget_changes().
     Totals& update_window(std::uint32_t group, const window_key& key) {
         auto& windows = changes_[group].windows;
-        const auto found = windows.find(key.first);
+        const auto found = windows.find(key);
         if (found != windows.end()) return *found->second;
-        return *windows.emplace(key.first, &open.update(group, key)).first->second;
+        return *windows.emplace(key, &open.update(group, key)).first->second;
     }
     Totals& update_total(std::uint32_t group) {
         group_changes& changes = changes_[group];
         if (changes.total == nullptr) {
-            changes.total = &totals_.update(group, 0);
+            changes.total = &total_table(totals_).update(group, 0);
             changes.former_total_bytes = size_of(*changes.total);
         }
         return *changes.total;
     }
-    Totals total(std::uint32_t group) const { return totals_.find(group, 0).value_or(Totals{}); }
+    Totals total(std::uint32_t group) const {
+        return total_table(totals_).find(group, 0).value_or(Totals{});
+    }
+    /// Whether total() leaves out fields of a newer program, which the table keeps.
+    bool has_newer_total(std::uint32_t group) const {
+        return totals_.has_unknown_fields(group, totals_.encode(0));
+    }
     bool has_changed_total(std::uint32_t group) const {
         const auto found = changes_.find(group);
         return found != changes_.end() && found->second.total != nullptr;
@@ -79,40 +108,53 @@ public:
     void forget_changes() { changes_.clear(); }
 
     /// Throws std::length_error if this epoch has made a window or the total too large. Nothing is
-    /// committed then that could not be sent.
-    void check_sizes(const Totals& committed_total, std::size_t max_bytes) const {
-        const auto check = [&](const Totals& value, const auto& name) {
-            if (const std::size_t size = size_of(value); size > max_bytes)
-                throw std::length_error(
-                    "consumer: " + name() + " has " + std::to_string(size) +
-                    " bytes, and the checkpointer's head has room for " +
-                    std::to_string(max_bytes) +
-                    "; the epoch is discarded, so put less into it and start again");
-        };
+    /// committed then that could not be sent. Returns the largest part that it has changed.
+    part_size check_sizes(const Totals& committed_total, std::size_t max_bytes) const {
+        part_size largest;
         std::optional<Totals> grown;
-        for (const auto& each : changes_) {
-            for (const auto& window : each.second.windows)
-                check(*window.second, [&] {
-                    return "the part of key group " + std::to_string(each.first) + " in " +
-                           window_name(window.first);
-                });
-            const Totals* total = each.second.total;
-            if (total == nullptr || size_of(*total) <= each.second.former_total_bytes) continue;
+        for (const auto& [group, changes] : changes_) {
+            for (const auto& [key, part] : changes.windows)
+                if (const std::size_t bytes = size_of(*part); bytes > largest.bytes)
+                    largest = {group, key, bytes};
+            if (changes.total == nullptr || size_of(*changes.total) <= changes.former_total_bytes)
+                continue;
             if (!grown) grown = committed_total;
-            crdt::merge(*grown, *total);
+            crdt::merge(*grown, *changes.total);
         }
-        if (grown) check(*grown, [] { return std::string("the running total"); });
+        if (largest.bytes > max_bytes) refuse(largest.name(), largest.bytes, max_bytes);
+        if (const std::size_t bytes = grown ? size_of(*grown) : 0; bytes > max_bytes)
+            refuse("the running total", bytes, max_bytes);
+        return largest;
     }
     static std::size_t size_of(const Totals& value) { return wire::encoded_size(value); }
 
 private:
     struct group_changes {
-        std::map<std::int64_t, Totals*> windows; ///< by their start
+        std::map<window_key, Totals*> windows;
         Totals* total = nullptr;
         std::size_t former_total_bytes = 0;
     };
 
-    stream::keyed_table<std::uint8_t, Totals> totals_;
+    template <class Table>
+    typename Table::layer& add_table(stream::keyed_state& state, reserved id) {
+        auto& core = stream::detail::keyed::access::core_of(state);
+        auto& layer = core.add_table<typename Table::layer>(static_cast<std::uint8_t>(id));
+        layer.is_obsolete = [this](std::uint32_t group) { return is_obsolete(group); };
+        return layer;
+    }
+    bool is_obsolete(std::uint32_t group) const {
+        return requested_drop != 0 && last_drop(group) < requested_drop;
+    }
+    [[noreturn]] static void refuse(const std::string& name, std::size_t bytes, std::size_t most) {
+        throw std::length_error("consumer: " + name + " has " + std::to_string(bytes) +
+                                " bytes, and the checkpointer's head has room for " +
+                                std::to_string(most) +
+                                "; the epoch is discarded, so deploy a program that empties its "
+                                "largest field");
+    }
+
+    stream::keyed_table<std::uint8_t, std::int64_t> drops_; ///< the number of each group's last
+    typename total_table::layer& totals_;
     std::map<std::uint32_t, group_changes> changes_;
 };
 

@@ -3,6 +3,7 @@
 
 #include "../../../../stream/timestamp.hpp"
 #include "consumer_ports.hpp"
+#include "consumer_status.hpp"
 #include "summary_budget.hpp"
 
 #include <cstdint>
@@ -16,6 +17,7 @@ struct group_progress {
     std::uint32_t group = 0;
     /// All timers before it have fired. Nothing if the group reads no stream.
     std::optional<stream::timestamp> watermark;
+    std::optional<stream::timestamp> progress; ///< see input_group
     bool is_damaged = false;
     /// Is set if the group has more to publish, so its inputs must not be reported as ended.
     bool is_unfinished = false;
@@ -46,9 +48,14 @@ public:
     virtual void publish(std::uint64_t epoch, std::vector<group_progress>& groups,
                          consumer_snapshot& into) = 0;
 
-    /// Whether an input with this watermark holds up a window that other inputs have passed.
-    /// `greatest` is the greatest watermark of this worker's open inputs.
-    virtual bool holds_up_window(stream::timestamp watermark, stream::timestamp greatest) const = 0;
+    /// The least progress of all groups, in the epoch of the last commit or restore.
+    virtual std::optional<stream::timestamp> progress() const = 0;
+    /// The end of the last window that other inputs have passed, if an input with this watermark
+    /// holds it up. `greatest` is the greatest watermark of this worker's open inputs.
+    virtual std::optional<stream::timestamp> held_window_end(stream::timestamp watermark,
+                                                             stream::timestamp greatest) const = 0;
+    /// Of the running total, and this worker's parts of the windows that are yet to come.
+    virtual totals_size largest() const = 0;
 };
 
 } // namespace joinery::extras::detail

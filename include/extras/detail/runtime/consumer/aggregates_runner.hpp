@@ -4,6 +4,7 @@
 #include "../../../../stream/checkpointer_options.hpp"
 #include "aggregates_port.hpp"
 #include "assignment.hpp"
+#include "window_watch.hpp"
 
 #include <algorithm>
 #include <cstddef>
@@ -29,18 +30,20 @@ public:
         kept_checkpoints_ = options.keep;
         key_groups_ = options.key_groups;
     }
-    void on_restore(consumer_restore& from, const assignment& inputs,
+    void on_restore(consumer_restore& from, assignment& inputs,
                     const std::deque<consumer_topic>& topics) {
         std::uint32_t partitions = 0;
         for (const consumer_topic& each : topics)
             partitions = (std::max)(partitions, each.partitions);
-        wait_.clear();
+        watch_.forget();
         aggregates_.on_restore(from, inputs.group_ids(),
                                {kept_checkpoints_, (std::min)(partitions, key_groups_)});
+        inputs.follow(aggregates_.progress());
     }
     /// Returns whether the next epoch should begin at once.
-    bool on_commit(consumer_commit& commit, bool continues) {
+    bool on_commit(consumer_commit& commit, assignment& inputs, bool continues) {
         aggregates_.on_commit(commit, continues);
+        inputs.follow(aggregates_.progress());
         return continues && aggregates_.needs_epoch();
     }
     void on_standby() { aggregates_.on_standby(); }
@@ -64,7 +67,7 @@ public:
                  consumer_snapshot& into) {
         std::vector<group_progress> groups;
         for (const auto& [id, group] : inputs.groups())
-            groups.push_back({id, group.settled_watermark(),
+            groups.push_back({id, group.settled_watermark(), group.progress(),
                               std::ranges::count(barrier.damaged_groups, id) != 0});
         aggregates_.publish(barrier.epoch, groups, into);
         for (const group_progress& each : groups)
@@ -73,40 +76,28 @@ public:
                     into.inputs.at(input.name()).has_ended = false;
     }
 
-    /// Looks for quiet inputs that hold up the windows of the whole job.
+    /// Once a second.
     void watch(const assignment& inputs) {
-        std::vector<const consumer_input*> streams;
-        stream::timestamp greatest = stream::start_of_time;
-        for (const auto& [id, group] : inputs.groups()) {
-            for (const consumer_input& input : group.inputs) {
-                if (input.topic().options.is_table || input.has_ended()) continue;
-                streams.push_back(&input);
-                greatest = (std::max)(greatest, input.watermark());
-            }
-        }
-        std::erase_if(streams, [&](const consumer_input* input) {
-            return !input->is_quiet() || !aggregates_.holds_up_window(input->watermark(), greatest);
-        });
-        if (streams.empty()) return wait_.clear();
-
-        const bool is_new = wait_.empty();
-        wait_ = "the job's windows wait for the input " + streams.front()->name();
-        if (streams.size() > 1) wait_ += " and " + std::to_string(streams.size() - 1) + " more";
-        wait_ += ", where no record has come for longer than epoch_timeout";
-        if (streams.front()->is_awaited())
-            wait_ += "; it is behind, or has an open transaction";
-        else if (context_.options.idle.count() == 0)
-            wait_ += "; the option idle lets them close";
-        if (is_new) context_.log(log_level::warning, "windows_waiting", wait_);
+        watch_.check(inputs);
+        const totals_size size = aggregates_.largest();
+        if (size.bytes <= size.limit / 2) return size_problem_.clear();
+        const bool is_new = size_problem_.empty();
+        size_problem_ = size.name + " has " + std::to_string(size.bytes) +
+                        " bytes, and the job stops beyond " + std::to_string(size.limit);
+        if (is_new) context_.log(log_level::warning, "totals_large", size_problem_);
     }
     void describe(consumer_status& into) const {
-        if (!wait_.empty()) into.problems.push_back({"windows_waiting", wait_});
+        if (!watch_.problem().empty())
+            into.problems.push_back({"windows_waiting", watch_.problem()});
+        if (!size_problem_.empty()) into.problems.push_back({"totals_large", size_problem_});
+        into.totals = aggregates_.largest();
     }
 
 private:
     bool handle_window() {
         const std::optional<stream::timestamp> start = aggregates_.next_complete();
         if (!start) return false;
+        context_.expect_group(0);
         try {
             aggregates_.handle_next();
         } catch (...) {
@@ -115,6 +106,7 @@ private:
                 .time = *start, .subject = "the window", .is_pending = is_pending};
             throw;
         }
+        context_.check_group();
         return true;
     }
 
@@ -122,7 +114,8 @@ private:
     aggregates_port& aggregates_;
     std::size_t kept_checkpoints_ = 0;
     std::uint32_t key_groups_ = 0;
-    std::string wait_; ///< why windows wait; empty if they do not
+    window_watch watch_{context_, aggregates_};
+    std::string size_problem_; ///< empty if there is none
 };
 
 } // namespace joinery::extras::detail

@@ -84,6 +84,20 @@ public:
             for (consumer_input& input : group.inputs) input.release();
     }
 
+    /// The broadcast topics are asked for their ends now.
+    void confirm() {
+        for (auto& [id, group] : groups_)
+            for (consumer_input& input : group.inputs) input.confirm();
+    }
+    // For idle_follows_inputs: after a commit with the progress of the whole job, or in a job
+    // without totals after a barrier.
+    void follow(std::optional<stream::timestamp> progress) {
+        for (auto& [id, group] : groups_) group.follow(progress);
+    }
+    void follow_within_groups() {
+        for (auto& [id, group] : groups_) group.follow(group.progress());
+    }
+
     bool is_time_up() const { return context_.read_clock() >= context_.now + max_turn; }
     /// Gives the groups a turn, for a few milliseconds. Returns the number of records and timers.
     std::size_t advance(bool must_drain) {
@@ -97,7 +111,9 @@ public:
             auto next = groups_.upper_bound(last_turn_);
             if (next == groups_.end()) next = groups_.begin();
             last_turn_ = next->first;
+            context_.expect_group(next->first);
             const std::size_t count = give_turn(next->second, must_drain);
+            context_.check_group();
             done += count;
             if (count == 0) continue;
             context_.answer_queries();
@@ -147,9 +163,6 @@ private:
                 const bool is_held = !topic.starts_at(topic_start::beginning);
                 input.start_at(start->second, is_held);
                 has_uncommitted_starts_ = has_uncommitted_starts_ || is_held;
-                context_.log(log_level::info, "starts_later",
-                             "the input " + name + " starts at offset " +
-                                 std::to_string(start->second));
             }
             positions[partition] = input.position();
             unread_.erase(name);

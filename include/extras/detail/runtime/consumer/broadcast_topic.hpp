@@ -24,30 +24,35 @@ namespace joinery::extras::detail {
 /// A topic of which each worker reads all partitions, from their beginning. No checkpoint has its
 /// offsets, so it outlasts generations.
 ///
-/// Invariant  is_caught_up() holds only if the handler has got all that the topic had at the last
-///            call of catch_up().
+/// Invariant  is_caught_up() holds only if the handler has got all that was committed at the last
+///            call of catch_up(). Before the worker joins, it also waits for open transactions,
+///            since one may have the topic's first load.
 class broadcast_topic {
     using time_point = consumer_context::clock::time_point;
 
 public:
     broadcast_topic(consumer_context& context, std::string name,
                     std::unique_ptr<source_port> source,
-                    std::function<void(const stream::message&)> on_message)
+                    std::function<void(const stream::message&)> on_message,
+                    broadcast_options options)
         : context_(context),
           name_(std::move(name)),
           source_(std::move(source)),
-          on_message_(std::move(on_message)) {
+          on_message_(std::move(on_message)),
+          options_(options) {
         source_->keep_tombstones();
     }
 
     const std::string& name() const { return name_; }
+    bool confirms_end() const { return options_.confirms_end; }
     /// Takes in new partitions, and returns the number of all.
     std::size_t refresh() {
         for (const std::uint32_t count = source_->refresh(); partitions_.size() < count;) {
             const auto number = static_cast<std::uint32_t>(partitions_.size());
             partitions_.push_back({.number = number,
                                    .name = name_ + '/' + std::to_string(number),
-                                   .is_behind = !is_running_});
+                                   .is_behind = !is_running_,
+                                   .is_loaded = is_running_});
         }
         return partitions_.size();
     }
@@ -121,7 +126,8 @@ private:
         std::uint32_t number = 0;
         std::string name;
         bool is_behind = false; ///< the end of the last catch_up()
-        bool has_requested_end = false;
+        bool is_loaded = false; ///< it has reached an end, so open transactions hold up nothing
+        bool has_requested_end = false, is_end_stable = false;
         std::optional<std::uint64_t> end = {};
         std::optional<time_point> last_progress = {};
 
@@ -142,7 +148,7 @@ private:
 
     static void begin_catch_up(partition& input) {
         input.is_behind = true;
-        input.has_requested_end = false;
+        input.has_requested_end = input.is_end_stable = false;
         input.end.reset();
         input.last_progress.reset();
     }
@@ -157,12 +163,16 @@ private:
             if (input.pending) handle(input);
             if (has_moved) input.last_progress = context_.now;
             if (has_moved || source_->caught_up(input.number)) input.problem.clear();
-            if (input.is_behind && has_reached_end(input, !has_moved)) input.is_behind = false;
+            if (input.is_behind && has_reached_end(input, !has_moved)) {
+                input.is_behind = false;
+                input.is_loaded = true;
+            }
             return has_moved;
         } catch (const stream::input_changed& changed) {
             input.offset = 0;
             input.last_digest.reset();
             input.files.clear();
+            input.is_loaded = false;
             begin_catch_up(input);
             stop(input, std::string(changed.what()) + "; it is read again from its beginning");
         } catch (const stream::source_failure& failed) {
@@ -178,7 +188,7 @@ private:
         input.compares_last = source_->seek(
             input.number, {.offset = input.offset, .last = last, .rules = rules}, files);
         input.is_positioned = true;
-        input.has_requested_end = false;
+        input.has_requested_end = input.is_end_stable = false;
     }
     /// Returns false if the source has nothing at the moment.
     bool poll(partition& input) {
@@ -189,7 +199,11 @@ private:
         } catch (const stream::records_lost& gone) {
             input.last_digest.reset();
             input.compares_last = false;
-            if (input.offset != 0) warn_of_loss(input, gone.what());
+            if (input.offset != 0)
+                warn_of_loss(input, gone.what());
+            else if (source_->keeps_records(input.number))
+                warn_of_loss(input, "its topic is not compacted, and offsets 0 to " +
+                                        std::to_string(gone.end() - 1) + " have been removed");
             input.offset = gone.end();
         } catch (const stream::unreadable_record& bad) {
             note_skipped(input, bad.offset(), bad.what());
@@ -254,6 +268,13 @@ private:
         if (!input.end) input.end = confirms ? source_->poll_end(p) : source_->end_offset(p);
         if (input.end && polled_offset(input) >= *input.end) return true;
         if (!is_dry) return false;
+        // No former owner of a key group can have read past an open transaction. This call waits
+        // for the server, so it comes only once that has answered, and if the end is not reached.
+        if (input.end && input.is_loaded && source_->can_find_offsets() &&
+            !std::exchange(input.is_end_stable, true)) {
+            input.end = (std::min)(*input.end, source_->offset_at(p, stream::end_of_time));
+            if (polled_offset(input) >= *input.end) return true;
+        }
         return source_->ended(p) || (!confirms && !source_->is_awaited(p, input.offset));
     }
     /// A source is dry between two fetches, however far it is behind. But if nothing comes for
@@ -307,6 +328,7 @@ private:
     std::string name_;
     std::unique_ptr<source_port> source_;
     std::function<void(const stream::message&)> on_message_;
+    broadcast_options options_;
     std::deque<partition> partitions_;
     std::size_t next_ = 0;
     bool is_running_ = false;  ///< a partition that is added from now on holds up nothing

@@ -7,6 +7,7 @@
 #include "../../../log_record.hpp"
 #include "consumer_loop.hpp"
 #include "consumer_status.hpp"
+#include "input_notes.hpp"
 #include "record_list.hpp"
 #include "source_port.hpp"
 
@@ -77,6 +78,8 @@ struct consumer_context {
     /// By the file's id: the end, and the note.
     using stored_files =
         std::map<std::uint64_t, std::pair<std::uint64_t, std::array<std::uint64_t, 3>>>;
+    /// A period in milliseconds, and the timer's rank among those of that period.
+    using period_key = std::pair<std::int64_t, std::uint32_t>;
     static constexpr std::size_t max_logged_detail = 200;
 
     consumer_context(stream::keyed_state& state, const consumer_options& given)
@@ -85,12 +88,30 @@ struct consumer_context {
           watermarks(state.table<std::uint8_t, std::int64_t>(reserved::watermark)),
           topics(state.table<std::string, std::uint32_t>(reserved::topics)),
           changed_inputs(state.table<std::string, changed_at>(reserved::changed_inputs)),
-          state_(state) {}
+          notes(state.table<std::string, input_notes>(reserved::input_notes)),
+          periods(state.table<period_key, std::int64_t>(reserved::periods)),
+          core_(stream::detail::keyed::access::core_of(state)) {}
 
     /// Counts the calls that may have changed a table.
-    std::uint64_t table_writes() const {
-        return stream::detail::keyed::access::core_of(state_).writes;
+    std::uint64_t table_writes() const { return core_.writes; }
+
+    /// Handlers of this key group are about to run.
+    void expect_group(std::uint32_t group) { core_.expected_group = core_.other_group = group; }
+    /// For a change of that group's tables through a reference that was kept.
+    void note_write(std::uint32_t group) const {
+        ++core_.writes;
+        if (group != core_.expected_group) core_.other_group = group;
     }
+    /// Warns once if they have used another group, which works only while one worker has both.
+    void check_group() {
+        if (core_.other_group == core_.expected_group || std::exchange(has_warned_of_group_, true))
+            return;
+        log(log_level::warning, "foreign_key_group",
+            "a handler of key group " + std::to_string(core_.expected_group) +
+                " has used key group " + std::to_string(core_.other_group) +
+                ", which throws as soon as another worker owns that");
+    }
+
     bool is_rejected(const std::string& input, std::uint64_t offset) const {
         const auto found = rejected_records.find(input);
         return found != rejected_records.end() && found->second.contains(offset);
@@ -117,10 +138,15 @@ struct consumer_context {
     /// For each topic with starts_at, its number of partitions when the group first saw it.
     stream::keyed_table<std::string, std::uint32_t> topics;
     stream::keyed_table<std::string, changed_at> changed_inputs;
+    stream::keyed_table<std::string, input_notes> notes;
+    /// For each periodic timer, the start of the last period in which it was called.
+    stream::keyed_table<period_key, std::int64_t> periods;
     std::vector<consumer_timers> timers, clock_timers;
     record_list rejected_records;            ///< by an operator
     clock::duration timeout{0};              ///< after which a wait is a problem
     std::optional<handler_call> failed_call; ///< whose exception is under way
+    /// A topic that every worker reads has confirms_end; a record waits for that confirmation.
+    bool confirms_broadcasts = false, needs_confirmation = false;
 
     std::function<void(std::uint32_t group, const stream::dead_letter&)> reject;
     consumer_logger log;
@@ -133,7 +159,8 @@ struct consumer_context {
     stream::timestamp wall;
 
 private:
-    const stream::keyed_state& state_;
+    stream::detail::keyed::state_core& core_;
+    bool has_warned_of_group_ = false;
     std::uint64_t unlogged_letters_ = 0;
     clock::time_point next_letter_log_;
 };

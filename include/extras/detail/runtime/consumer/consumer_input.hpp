@@ -4,6 +4,7 @@
 #include "../../../../stream/checkpointer_events.hpp"
 #include "consumer_context.hpp"
 #include "input_cursor.hpp"
+#include "input_time.hpp"
 #include "log_times.hpp"
 
 #include <algorithm>
@@ -33,6 +34,11 @@ struct input_cut {
 ///            one that is read ahead. An input that cannot go on without a gap stops.
 class consumer_input {
 public:
+    struct timed_record {
+        std::uint64_t end = 0; ///< the offset after it; 0 if there is none
+        stream::timestamp time = stream::start_of_time;
+    };
+
     consumer_input(consumer_context& shared, consumer_topic& topic, std::uint32_t partition,
                    std::uint32_t group, const stream::input_position& stored)
         : context_(shared),
@@ -43,21 +49,28 @@ public:
           cursor_(shared, topic, partition, group, stored.position),
           had_ended_(stored.has_ended),
           has_ended_(stored.has_ended),
-          last_record_(shared.now),
+          saved_notes_(shared.notes.find(group, name_).value_or(input_notes())),
+          time_(shared),
           last_progress_(shared.now) {
         next_.partition = partition;
         next_.group = group;
         if (auto found = shared.inputs.find(group, name_)) {
-            latest_ = stream::timestamp(std::chrono::milliseconds(found->first));
+            saved_time_ = stream::timestamp(std::chrono::milliseconds(found->first));
             files_ = std::move(found->second);
         }
+        const input_notes notes =
+            saved_notes_.offset == cursor_.offset() ? saved_notes_ : input_notes();
+        time_.restore(saved_time_, notes);
+        start_ = {.time = from_stored(notes.start_time), .limit = notes.start_limit};
     }
 
     input_cut cut;
 
     /// For an input without a position. With `is_held` it is not read before release().
-    void start_at(std::uint64_t offset, bool is_held) {
-        cursor_.jump_to(offset);
+    void start_at(const input_start& start, bool is_held) {
+        cursor_.jump_to(start.offset);
+        start_ = start;
+        log_start(start.offset);
         is_held_ = is_held;
     }
     void release() { is_held_ = false; }
@@ -72,14 +85,20 @@ public:
     bool has_next() const { return has_next_; }
     /// Whether its last poll has found nothing.
     bool is_drained() const { return !has_next_ && !is_skipping_; }
-    /// Whether it has had no record for longer than the timeout.
+    /// Whether it has had no record for longer than the timeout, except dead letters.
     bool is_quiet() const {
-        return !has_next_ && !has_ended_ && last_read_ > last_record_ + context_.timeout;
+        return is_drained() && !has_ended_ && last_read_ > time_.last_record() + context_.timeout;
     }
+    bool has_only_dead_letters() const { return last_unusable_ > time_.last_record(); }
+    /// The last record of this generation whose time counts for the watermark. Where that needs two
+    /// records, it is the first of them, with the earlier time.
+    const timed_record& last_timed() const { return last_timed_; }
+    const input_time& time() const { return time_; }
+    input_time& time() { return time_; }
     /// Why it has stopped; empty if it has not.
     const std::string& problem() const { return problem_; }
     stream::timestamp watermark() const {
-        return has_ended_ ? stream::end_of_time : latest_ - context_.options.delay;
+        return has_ended_ ? stream::end_of_time : time_.latest() - context_.options.delay;
     }
 
     /// The next record, or null. Bad ones become dead letters on the way.
@@ -114,6 +133,15 @@ public:
         return !has_ended_ &&
                (!is_sought_ || is_skipping_ || source_.is_awaited(partition(), cursor_.offset()));
     }
+    /// Whether the record of peek() was there when the broadcast topics were last asked for their
+    /// ends. A source that does not tell its own end cannot wait, since each record would.
+    bool is_confirmed() const {
+        return next_.offset < confirmed_end_ || !source_.can_confirm_end();
+    }
+    /// They are asked now.
+    void confirm() {
+        confirmed_end_ = (std::max)(end_offset().value_or(0), has_next_ ? next_.offset + 1 : 0);
+    }
     /// Passes the record of peek() to the program.
     void handle(stream::timestamp watermark) {
         next_.is_late = has_time_ && next_.event_time < watermark && !topic_.options.is_table;
@@ -126,6 +154,7 @@ public:
             note_failure();
             throw;
         }
+        time_.on_handled();
         pass();
     }
     void reject(stream::dead_reason reason, std::string detail) const {
@@ -156,10 +185,8 @@ public:
                 return source_.is_gone(partition(), each.first);
             };
             has_changed_ = std::erase_if(files_, is_gone) != 0 || has_changed_;
-            const auto idle = context_.options.idle;
-            if (idle.count() != 0 && context_.now >= last_record_ + idle &&
-                source_.caught_up(partition()))
-                raise_latest(context_.wall - idle);
+            if (context_.options.idle.count() != 0 && source_.caught_up(partition()))
+                time_.on_caught_up();
         });
     }
     /// At a barrier. Returns the position.
@@ -171,8 +198,12 @@ public:
                      (end_offset() == 0U || source_.caught_up(partition())))
                 cursor_.skip_to(0);
         }
+        has_changed_ = has_changed_ || saved_time_ != time_.latest();
+        saved_time_ = time_.latest();
         if (std::exchange(has_changed_, false))
-            context_.inputs.put(next_.group, name_, {latest_.time_since_epoch().count(), files_});
+            context_.inputs.put(next_.group, name_,
+                                {saved_time_.time_since_epoch().count(), files_});
+        save_notes();
         return cursor_.save();
     }
     /// The offset for a lag monitor, which also passes the markers of transactions.
@@ -252,7 +283,7 @@ private:
     void take(const stream::message& record) {
         if (!cursor_.is_new(record)) return;
         static_cast<stream::message&>(next_) = record;
-        last_record_ = context_.now;
+        if (start_.time && is_before_start()) return pass();
         try {
             if (rejected_offsets_.contains(record.offset))
                 throw stream::bad_field("an operator has rejected it");
@@ -262,33 +293,46 @@ private:
             has_time_ = time.has_value();
             next_.event_time = time.value_or(stream::start_of_time);
         } catch (const stream::bad_field& wrong) {
-            reject(stream::dead_reason::bad, wrong.what());
-            return pass();
+            return pass_unusable(stream::dead_reason::bad, wrong.what());
         } catch (...) {
             note_failure();
             throw;
         }
-        if (next_.event_time > context_.wall + context_.options.ahead) {
-            reject(stream::dead_reason::future, "its time is too far past the clock");
-            return pass();
-        }
+        if (next_.event_time > context_.wall + context_.options.ahead)
+            return pass_unusable(stream::dead_reason::future, "its time is too far past the clock");
         has_next_ = true;
+        time_.on_record();
         if (source_.is_unordered(partition())) return;
         // The times of time_of may lag far behind the timestamps.
         if (is_tombstone(record) && topic_.options.time_of) return;
         const std::uint64_t log = source_.log_of(partition());
-        if (log != 0 && !logs_.on_record(log, next_.event_time, context_.now)) list_logs();
-        raise_latest(log != 0 ? logs_.time() : next_.event_time);
+        last_timed_ = {record.offset + 1, next_.event_time};
+        if (context_.options.watermark_needs_two_records && has_time_)
+            last_timed_ = {std::exchange(previous_end_, last_timed_.end),
+                           time_.confirmed_time(log, next_.event_time)};
+        const stream::timestamp time = last_timed_.time;
+        if (log != 0 && !logs_.on_record(log, time, context_.now)) list_logs();
+        time_.raise(log != 0 ? logs_.time() : time);
+    }
+    bool is_before_start() {
+        if (next_.offset < start_.limit && next_.timestamp && next_.timestamp < start_.time) {
+            has_skipped_ = true;
+            return true;
+        }
+        start_ = {};
+        if (has_skipped_) log_start(next_.offset);
+        return false;
     }
     // Without `idle` a log that is fully read holds the others up for a minute.
     void list_logs() {
         if (source_.is_unordered(partition())) return;
         const auto idle =
             context_.options.idle.count() != 0 ? context_.options.idle : std::chrono::minutes(1);
-        if (const std::uint64_t slowest =
-                logs_.on_listing(source_.list_logs(partition()), context_.now, idle))
+        const std::vector<stream::log_status> listed = source_.list_logs(partition());
+        time_.on_listing(listed);
+        if (const std::uint64_t slowest = logs_.on_listing(listed, context_.now, idle))
             source_.prefer_log(partition(), slowest);
-        raise_latest(logs_.time());
+        time_.raise(logs_.time());
     }
     void pass() {
         cursor_.pass(next_);
@@ -298,9 +342,23 @@ private:
         }
         has_next_ = false;
     }
-    void raise_latest(stream::timestamp time) {
-        has_changed_ = has_changed_ || time > latest_;
-        latest_ = (std::max)(latest_, time);
+    void pass_unusable(stream::dead_reason reason, std::string detail) {
+        reject(reason, std::move(detail));
+        last_unusable_ = context_.now;
+        pass();
+    }
+    void save_notes() {
+        input_notes notes{};
+        time_.save(notes);
+        notes.start_time = to_stored(start_.time);
+        notes.start_limit = start_.limit;
+        if (notes != input_notes()) notes.offset = cursor_.offset();
+        if (std::exchange(saved_notes_, notes) != notes)
+            context_.notes.put(next_.group, name_, notes);
+    }
+    void log_start(std::uint64_t offset) const {
+        context_.log(log_level::info, "starts_later",
+                     "the input " + name_ + " starts at offset " + std::to_string(offset));
     }
 
     bool is_tombstone(const stream::message& record) const {
@@ -331,9 +389,10 @@ private:
         if (!cursor_.is_cut_off(gone.end())) return;
         // The source's own text would count the last record, which is only read to be compared.
         const std::optional<std::uint64_t> first = cursor_.position().first_needed();
-        if (!first) {
-            context_.log(log_level::info, "starts_later",
-                         "the input " + name_ + " starts at offset " + std::to_string(gone.end()));
+        if (cursor_.position().was_empty_without_end()) {
+            add_loss(0, "any that it had before offset " + std::to_string(gone.end()));
+        } else if (!first) {
+            log_start(gone.end());
         } else if (*first < gone.end()) {
             const std::string lost =
                 "offsets " + std::to_string(*first) + " to " + std::to_string(gone.end() - 1);
@@ -366,14 +425,22 @@ private:
     bool had_ended_, has_ended_;
     log_times logs_;
     consumer_context::stored_files files_;
-    stream::timestamp latest_ = stream::start_of_time; ///< of all records, the next one included
-    bool has_changed_ = false; ///< either of the two, since the last barrier
+    bool has_changed_ = false; ///< the files, since the last barrier
+    input_notes saved_notes_;
+    stream::timestamp saved_time_ = stream::start_of_time;
+    input_time time_;
+    timed_record last_timed_;
+    std::uint64_t previous_end_ = 0;
+    input_start start_;
+    bool has_skipped_ = false; ///< records before the start
 
     consumer_record next_;
     bool has_next_ = false, has_time_ = false;
+    std::uint64_t confirmed_end_ = 0;
     bool is_sought_ = false;
     bool is_skipping_ = false; ///< the last read has ended among bad records
-    consumer_context::clock::time_point last_record_, next_seek_, next_log_;
+    consumer_context::clock::time_point next_seek_, next_log_;
+    std::optional<consumer_context::clock::time_point> last_unusable_;
     std::string problem_;
     bool is_held_ = false;           ///< until its start is committed
     bool has_requested_end_ = false; ///< for the present cut

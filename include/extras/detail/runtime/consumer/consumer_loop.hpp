@@ -72,7 +72,8 @@ public:
                       std::function<void(const consumer_record&)> on_record,
                       topic_options options) = 0;
     virtual void read_everywhere(std::string name, std::unique_ptr<source_port> source,
-                                 std::function<void(const stream::message&)> on_message) = 0;
+                                 std::function<void(const stream::message&)> on_message,
+                                 broadcast_options options) = 0;
     virtual void add_timers(consumer_timers timers) = 0;
     virtual void add_clock_timers(consumer_timers timers) = 0;
     virtual void add_period(std::chrono::milliseconds period,

@@ -6,7 +6,7 @@
 #include "broadcast_topic.hpp"
 #include "consumer_loop.hpp"
 #include "consumer_monitor.hpp"
-#include "periodic_timers.hpp"
+#include "periodic_timer.hpp"
 
 #include <algorithm>
 #include <any>
@@ -33,6 +33,8 @@ public:
         for (const auto each : {options.delay, options.idle, options.ahead})
             require(each.count() >= 0 && each <= std::chrono::years(100),
                     "each time is 0 to 100 years");
+        require(options.idle.count() != 0 || !options.idle_follows_inputs,
+                "idle_follows_inputs needs idle");
         allow_handlers(false);
         context_.reject = [this](auto group, const auto& letter) { output_.reject(group, letter); };
         context_.log = std::move(parts.log);
@@ -54,10 +56,13 @@ public:
         topics_.push_back(std::move(topic));
     }
     void read_everywhere(std::string name, std::unique_ptr<source_port> source,
-                         std::function<void(const stream::message&)> on_message) override {
+                         std::function<void(const stream::message&)> on_message,
+                         broadcast_options options) override {
         check_new_topic(name);
+        require(!options.confirms_end || source->can_confirm_end(), cannot_confirm);
+        context_.confirms_broadcasts = context_.confirms_broadcasts || options.confirms_end;
         broadcasts_.emplace_back(context_, std::move(name), std::move(source),
-                                 std::move(on_message));
+                                 std::move(on_message), options);
     }
     void add_timers(consumer_timers timers) override {
         context_.timers.push_back(std::move(timers));
@@ -70,7 +75,12 @@ public:
                     std::function<void(std::uint32_t)> f) override {
         require(period.count() > 0 && period <= std::chrono::years(100),
                 "a period is 1 ms to 100 years");
-        add_clock_timers(periodic_timers(context_, period, std::move(f)));
+        const auto rank = std::ranges::count(periodic_timers_, period, &periodic_timer::period);
+        periodic_timer& timer = periodic_timers_.emplace_back(
+            context_, period, static_cast<std::uint32_t>(rank), std::move(f));
+        add_clock_timers({std::bind_front(&periodic_timer::next_due, &timer),
+                          [&timer](std::uint32_t group, stream::timestamp) { timer.fire(group); },
+                          true});
     }
     void set_ahead(std::chrono::milliseconds ahead) override { context_.options.ahead = ahead; }
     void reject_records(record_list records) override {
@@ -184,6 +194,7 @@ public:
         if (found == groups.end())
             throw std::logic_error("consumer: this worker does not read key group " +
                                    std::to_string(group));
+        context_.note_write(group);
         return found->second.handler_watermark();
     }
     void reject(const consumer_record& record, std::string why) override {
@@ -194,6 +205,9 @@ public:
     }
 
 private:
+    static constexpr const char* cannot_confirm =
+        "confirms_end needs a source with request_end, poll_end and polled_offset";
+
     bool reads(std::string_view topic) const {
         return std::ranges::count(topics_, topic, &consumer_topic::name) != 0 ||
                std::ranges::count(broadcasts_, topic, &broadcast_topic::name) != 0;
@@ -220,8 +234,7 @@ private:
         require(starts_at_group || topic.starts_at(topic_start::beginning) ||
                     topic.source->can_find_offsets(),
                 "a start at the end or at a time needs a source with offset_at");
-        require(!options.confirms_end || topic.source->can_confirm_end(),
-                "confirms_end needs a source with request_end, poll_end and polled_offset");
+        require(!options.confirms_end || topic.source->can_confirm_end(), cannot_confirm);
     }
 
     bool are_broadcasts_read() const {
@@ -265,12 +278,22 @@ private:
         const bool had_ended = inputs_->has_ended();
         allow_handlers(true);
         const bool has_windows = aggregates_ && aggregates_->handle_windows(*inputs_);
-        const bool has_worked = inputs_->advance(is_congested()) != 0 || has_windows;
+        const std::size_t handled = inputs_->advance(is_congested());
+        monitor_.on_handled(handled);
+        const bool has_worked = handled != 0 || has_windows;
         allow_handlers(false);
         if (has_windows || (has_worked && context_.is_full()) ||
             (!had_ended && inputs_->has_ended()))
             checkpoints_->request_epoch();
-        return has_worked;
+        return confirm_broadcasts() || has_worked;
+    }
+    /// The handlers then wait for one round trip, which serves all records that are there by now.
+    bool confirm_broadcasts() {
+        if (!std::exchange(context_.needs_confirmation, false)) return false;
+        inputs_->confirm();
+        for (broadcast_topic& topic : broadcasts_)
+            if (topic.confirms_end()) topic.catch_up();
+        return true;
     }
     void warn_of_clock_timers() const {
         for (const std::uint32_t group : inputs_->group_ids()) {
@@ -325,6 +348,7 @@ private:
         }
         output_.restore(from, inputs_->group_ids());
         committed_ = from.epoch;
+        for (periodic_timer& timer : periodic_timers_) timer.forget();
         if (aggregates_) aggregates_->on_restore(from, *inputs_, topics_);
         needs_epoch_ = inputs_->has_uncommitted_starts();
         is_reading_ = true;
@@ -358,6 +382,7 @@ private:
     void on(const stream::checkpoint_begin& event) {
         if (!is_reading_) return;
         is_reading_ = !event.is_last();
+        monitor_.on_barrier(state_.is_full());
         state_.repair(event.damaged_groups);
         if (aggregates_) {
             allow_handlers(true);
@@ -369,7 +394,10 @@ private:
         }
         if (event.kind == stream::epoch_kind::end) warn_of_clock_timers();
         consumer_snapshot snapshot{.inputs = inputs_->save(event.epoch)};
-        if (aggregates_) aggregates_->publish(event, *inputs_, snapshot);
+        if (aggregates_)
+            aggregates_->publish(event, *inputs_, snapshot);
+        else
+            inputs_->follow_within_groups();
         snapshot.journals = state_.seal(event.epoch);
         checkpoints_->submit(generation_, event.epoch, std::move(snapshot));
     }
@@ -377,7 +405,7 @@ private:
         if (state_.generation() != event.generation) return;
         output_.commit(event.epoch);
         committed_ = event.epoch;
-        if (aggregates_ && inputs_ && aggregates_->on_commit(event, is_reading_))
+        if (aggregates_ && inputs_ && aggregates_->on_commit(event, *inputs_, is_reading_))
             needs_epoch_ = true;
         if (inputs_ && is_reading_) {
             inputs_->on_commit();
@@ -405,9 +433,10 @@ private:
     outbox_port& output_;
     checkpoints_port* checkpoints_ = nullptr;
     consumer_context context_;
-    consumer_monitor monitor_{context_};
+    consumer_monitor monitor_{context_, output_};
     std::deque<consumer_topic> topics_;
     std::deque<broadcast_topic> broadcasts_;
+    std::deque<periodic_timer> periodic_timers_;
     std::optional<aggregates_runner> aggregates_;
     std::uint32_t key_groups_ = 0;
     consumer_context::clock::time_point next_refresh_, next_follow_;

@@ -2,9 +2,11 @@
 #pragma once
 
 #include "assignment.hpp"
+#include "consumer_ports.hpp"
 #include "consumer_status.hpp"
 
 #include <chrono>
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -19,7 +21,8 @@ class consumer_monitor {
     using clock = consumer_context::clock;
 
 public:
-    explicit consumer_monitor(consumer_context& context) : context_(context) {}
+    consumer_monitor(consumer_context& context, const outbox_port& output)
+        : context_(context), output_(output) {}
 
     /// Returns the reason, which now names the record or timer.
     std::string on_handler_failure(handler_call call, const std::string& reason) {
@@ -32,6 +35,18 @@ public:
         if (!failed_call_) return;
         const auto& is_pending = failed_call_->is_pending;
         if (is_pending ? !is_pending() : inputs.has_passed(*failed_call_)) failed_call_.reset();
+    }
+    void on_handled(std::size_t count) { handled_ += count; }
+    /// Warns once if a full state keeps ending epochs after a few records. One such epoch is usual
+    /// while the previous one is not committed.
+    void on_barrier(bool is_state_full) {
+        const std::size_t handled = std::exchange(handled_, 0);
+        if (handled == 0 || short_epochs_ == max_short_epochs) return;
+        short_epochs_ = is_state_full && handled <= few_records ? short_epochs_ + 1 : 0;
+        if (short_epochs_ == max_short_epochs)
+            context_.log(log_level::warning, "state_full",
+                         "epochs end after a few records, since the values that they change fill "
+                         "max_pending_bytes; raise it, or split large values into entries");
     }
     void on_standby() {
         failed_call_.reset();
@@ -66,15 +81,25 @@ public:
     }
 
 private:
+    static constexpr std::size_t few_records = 32, max_short_epochs = 5;
+
     void on_sink_progress() { sink_wait_ = {}; }
     bool is_sink_overdue() const { return sink_wait_ > context_.timeout; }
-    static std::string overdue_text() {
-        return "the output has waited for the sink for longer than epoch_timeout";
+    std::string overdue_text() const {
+        std::string text = "the output has waited for the sink for longer than epoch_timeout";
+        if (const auto group = output_.writing_group())
+            text += ": the program's write function has not returned for key group " +
+                    std::to_string(*group);
+        return text;
     }
 
     consumer_context& context_;
+    const outbox_port& output_;
     std::optional<handler_call> failed_call_;
     std::string handler_failure_;
+
+    std::size_t handled_ = 0;      ///< records and timers of the open epoch
+    std::size_t short_epochs_ = 0; ///< in a row
 
     std::uint64_t delivered_epoch_ = 0;
     clock::duration sink_wait_{0};

@@ -148,6 +148,8 @@ public:
     virtual void allow_rows(bool are_allowed) = 0;
     /// The error of a step that is being retried, or empty.
     virtual std::string failure() const = 0;
+    /// A key group for which another thread is inside the program's write function.
+    virtual std::optional<std::uint32_t> writing_group() const = 0;
 };
 
 template <class Outbox>
@@ -182,6 +184,10 @@ public:
     std::string failure() const override {
         if constexpr (has_threads) return output_.failure_;
         return {};
+    }
+    std::optional<std::uint32_t> writing_group() const override {
+        if constexpr (has_threads) return output_.writes_.writing_group();
+        return std::nullopt;
     }
 
 private:

@@ -32,10 +32,17 @@ struct input_status {
     std::optional<stream::timestamp> watermark = {}; ///< a table has none
 };
 
+/// The running total, or a group's part of a window.
+struct totals_size {
+    std::string name = {};
+    std::size_t bytes = 0, limit = 0;
+};
+
 struct consumer_status {
     std::vector<input_status> inputs; ///< that this worker reads
     std::vector<processor_problem> problems;
     std::size_t undelivered_bytes = 0;
+    std::optional<totals_size> totals; ///< the largest
 };
 
 } // namespace joinery::extras::detail

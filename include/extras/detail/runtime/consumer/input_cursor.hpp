@@ -84,7 +84,7 @@ public:
         if (source_.is_pushed() && !source_.compares_records() && end > position_.offset)
             jump_to(end);
         else if (position_.offset == 0) // it stays 0, so a recreated topic is read whole
-            position_.note_empty_until(polled);
+            note_empty(end);
         else if (!position_.has_last())
             jump_to(polled);
         else
@@ -121,6 +121,15 @@ public:
 
 private:
     changed_at last_record() const { return {position_.last, position_.digest}; }
+    /// An `end` of 0 also stands for none.
+    void note_empty(std::uint64_t end) {
+        if (source_.can_confirm_end())
+            position_.note_empty_until(source_.polled_offset(partition_));
+        else if (end != 0 || source_.end_offset(partition_) == 0U)
+            position_.note_empty_until(end);
+        else
+            position_.note_empty_without_end();
+    }
     /// Such a tombstone is never the position's last record, which every program must find again.
     bool is_hidden(const stream::message& record) const {
         return record.has_null_value && topic_.has_hidden_tombstones;

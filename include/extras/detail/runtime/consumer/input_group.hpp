@@ -71,6 +71,10 @@ public:
             if (fire_timer()) continue;
             has_ended_ = found.earliest == nullptr && !found.lacks_record;
             if (found.earliest == nullptr || is_blocked) break;
+            if (context_.confirms_broadcasts && !found.earliest->is_confirmed()) {
+                context_.needs_confirmation = true;
+                break;
+            }
             current_ = found.earliest;
             found.earliest->handle(watermark_);
             current_ = nullptr;
@@ -92,8 +96,17 @@ public:
         }
         return done;
     }
+    /// With idle_follows_inputs: the least time of the streams that records have moved in the epoch
+    /// of the last barrier.
+    std::optional<stream::timestamp> progress() const { return progress_; }
+    /// Lets the idle inputs follow the progress of others.
+    void follow(std::optional<stream::timestamp> progress) {
+        if (!progress || !context_.options.idle_follows_inputs) return;
+        for (consumer_input& input : inputs) input.time().on_progress_elsewhere(*progress);
+    }
     /// At a barrier.
     void save() {
+        if (context_.options.idle_follows_inputs) take_progress();
         if (std::exchange(saved_, watermark_) != watermark_)
             context_.watermarks.put(id_, 0, watermark_.time_since_epoch().count());
     }
@@ -115,6 +128,14 @@ private:
         stream::timestamp time;
     };
 
+    void take_progress() {
+        progress_.reset();
+        for (consumer_input& input : inputs) {
+            const std::optional<stream::timestamp> time = input.time().take_progress();
+            if (time && !input.topic().options.is_table)
+                progress_ = (std::min)(progress_.value_or(*time), *time);
+        }
+    }
     survey peek_all() {
         survey found;
         stream::timestamp earliest_time = stream::end_of_time;
@@ -185,7 +206,7 @@ private:
     stream::timestamp saved_, watermark_;
     merge_wait merge_wait_;
     const consumer_input* current_ = nullptr;
-    std::optional<stream::timestamp> firing_;
+    std::optional<stream::timestamp> firing_, progress_;
     bool has_ended_ = false;
 };
 

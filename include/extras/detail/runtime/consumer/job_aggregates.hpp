@@ -1,14 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../../../crdt/g_map.hpp"
-#include "../../../../crdt/min_register.hpp"
-#include "../../../../crdt/struct.hpp"
 #include "aggregate_tables.hpp"
 #include "aggregates_port.hpp"
 #include "consumer_loop.hpp"
-
-#include <boost/hana/define_struct.hpp>
+#include "input_notes.hpp"
+#include "job_summary.hpp"
+#include "window_sizes.hpp"
 
 #include <algorithm>
 #include <any>
@@ -19,6 +17,7 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <numeric>
 #include <optional>
 #include <stdexcept>
 #include <string>
@@ -27,17 +26,6 @@
 #include <vector>
 
 namespace joinery::extras::detail {
-
-/// A key group's summary in one epoch.
-template <class Totals>
-struct job_summary {
-    using window_map = crdt::g_map<window_key, Totals>;
-    /// `windows` has only the parts that this epoch sends. `streams_closed` is the time until which
-    /// all groups with a stream have closed their windows. The other groups follow it.
-    BOOST_HANA_DEFINE_STRUCT(job_summary, (window_map, windows), (Totals, total),
-                             (crdt::min_register<std::int64_t>, streams_closed));
-    bool operator==(const job_summary&) const = default;
-};
 
 /// Tumbling windows and a running total over all key groups.
 ///
@@ -67,22 +55,40 @@ public:
         : tables_(state), log_(std::move(log)) {}
 
     void set_windows(std::chrono::milliseconds size, handler on_window) {
-        consumer_loop::require(size_ == 0, "on_window comes once");
-        consumer_loop::require(size.count() > 0 && size <= std::chrono::years(100),
-                               "the size of a window is 1 ms to 100 years");
-        size_ = size.count();
+        consumer_loop::require(sizes_.size == 0, "on_window comes once");
+        require_size(size);
+        sizes_.size = size.count();
         on_window_ = std::move(on_window);
     }
+    stream::timestamp resize_windows(std::chrono::milliseconds former, stream::timestamp from) {
+        consumer_loop::require(sizes_.size != 0 && sizes_.former == 0 &&
+                                   former.count() != sizes_.size,
+                               "resize_windows comes once, after on_window, with another size");
+        require_size(former);
+        consumer_loop::require(former / std::gcd(former.count(), sizes_.size) <=
+                                       max_size / sizes_.size &&
+                                   std::chrono::abs(from.time_since_epoch()) <= 10 * max_size,
+                               "both sizes need a common multiple of at most 100 years, and the "
+                               "time must be within 1,000 years of 1970");
+        sizes_.set_former(former.count(), ms(from));
+        return time_of(sizes_.boundary);
+    }
+    void request_drop(std::uint32_t number) {
+        tables_.requested_drop = (std::max)(tables_.requested_drop, number);
+    }
+    std::uint32_t requested_drop() const { return tables_.requested_drop; }
+
     /// Null if the window is closed, or the time is in none.
     Totals* window(std::uint32_t group, stream::timestamp time, stream::timestamp watermark) {
-        consumer_loop::require(size_ != 0, "window needs on_window");
-        if (time <= stream::start_of_time || ms(time) >= end_of_time - size_) return nullptr;
+        consumer_loop::require(sizes_.size != 0, "window needs on_window");
+        if (time <= stream::start_of_time || ms(time) >= end_of_time - sizes_.size) return nullptr;
         if (last_.group == group && last_.start <= ms(time) && ms(time) < last_.end &&
             ms(watermark) < last_.end)
             return last_.part;
-        const std::int64_t start = start_of_window(time);
-        const std::int64_t end = start + size_;
-        if (end <= ms(watermark) || end <= groups_.at(group).closed) return nullptr;
+        const auto [start, end] = sizes_.window_at(ms(time));
+        group_state& state = groups_.at(group);
+        if (end <= ms(watermark) || end <= state.closed) return nullptr;
+        state.is_resized = state.is_resized || start >= sizes_.boundary;
         last_ = {group, start, end, &tables_.update_window(group, {start, end})};
         return last_.part;
     }
@@ -94,7 +100,7 @@ public:
     }
 
     void on_start(bool reads_stream) override {
-        consumer_loop::require(reads_stream || size_ == 0,
+        consumer_loop::require(reads_stream || sizes_.size == 0,
                                "on_window needs a topic that is not a table");
         reads_stream_ = reads_stream;
     }
@@ -108,10 +114,11 @@ public:
                 .may_publish = !(received == summary{})};
         groups_.clear();
         for (const std::uint32_t group : groups) {
-            const auto [size, closed] =
-                tables_.marks.find(group, 0).value_or(std::pair(std::int64_t{0}, start_of_time));
-            if (size != 0) check_size(size);
-            groups_[group] = {.size = size, .closed = (std::max)(closed, run_.watermark)};
+            if (is_new(group, from))
+                tables_.note_drop(group, (std::max)(requested_drop(), received.last_drop()));
+            else if (tables_.note_drop(group, requested_drop()))
+                on_drop(group);
+            restore_group(group);
         }
         receive(received, from.epoch, true);
     }
@@ -149,9 +156,11 @@ public:
     void publish(std::uint64_t epoch, std::vector<group_progress>& groups,
                  consumer_snapshot& into) override {
         last_ = {};
-        const auto total = committed().total;
         const Totals none{};
-        tables_.check_sizes(total ? *total : none, budget_.max_bytes());
+        const auto part = tables_.check_sizes(run_.total ? *run_.total : none, budget_.max_bytes());
+        if (part.bytes > run_.largest.bytes || run_.largest.window.second <= run_.watermark ||
+            (part.group == run_.largest.group && part.window == run_.largest.window))
+            run_.largest = part;
         run_.holds_back = false;
         for (group_progress& each : groups) {
             const std::int64_t sent_until = publish_group(epoch, each, into);
@@ -159,9 +168,18 @@ public:
         }
         tables_.forget_changes();
     }
-    bool holds_up_window(stream::timestamp watermark, stream::timestamp greatest) const override {
+    std::optional<stream::timestamp> progress() const override { return run_.progress; }
+    std::optional<stream::timestamp> held_window_end(stream::timestamp watermark,
+                                                     stream::timestamp greatest) const override {
         const std::int64_t passed = (std::max)(run_.last_end, closed_by(greatest));
-        return size_ != 0 && passed > (std::max)(ms(watermark), run_.watermark);
+        if (sizes_.size == 0 || passed <= (std::max)(ms(watermark), run_.watermark))
+            return std::nullopt;
+        return time_of(passed);
+    }
+    totals_size largest() const override {
+        if (run_.largest.bytes > run_.total_bytes)
+            return {run_.largest.name(), run_.largest.bytes, budget_.max_bytes()};
+        return {"the running total", run_.total_bytes, budget_.max_bytes()};
     }
 
 private:
@@ -172,12 +190,16 @@ private:
     static constexpr std::int64_t end_of_time = stream::end_of_time.time_since_epoch().count();
     /// A program without windows moves its watermark in such steps, since each costs a summary.
     static constexpr std::int64_t default_step_ms = 60'000;
+    static constexpr std::chrono::milliseconds max_size = std::chrono::years(100);
 
     struct group_state {
         std::int64_t size = 0;   ///< of the windows, as stored
         std::int64_t closed = 0; ///< it opens no window that ends by this time
+        std::uint32_t drop = 0;  ///< the number of its last drop_totals
+        bool is_resized = false; ///< it has had a window of this program's size
         bool has_stream = true;
         bool is_summary_stale = true; ///< it must be submitted, even if the total is the same
+        std::optional<stream::timestamp> progress = {}; ///< that is yet to be sent
     };
     /// The last result of window(), until a barrier or a restore. A group has runs of records.
     struct last_window {
@@ -197,24 +219,54 @@ private:
         std::int64_t last_end = start_of_time; ///< of all windows that any group has sent
         bool may_have_complete = false;
         std::optional<std::pair<window_key, Totals>> complete = {};
+        std::optional<stream::timestamp> progress = {};
+        std::shared_ptr<const Totals> total = {}; ///< of the last commit, even if it is not whole
+        std::size_t total_bytes = 0;
+        typename tables::part_size largest = {};
     };
 
     static stream::timestamp time_of(std::int64_t time) {
         return stream::timestamp(std::chrono::milliseconds(time));
     }
-    std::int64_t start_of_window(stream::timestamp time) const {
-        const std::int64_t step = size_ != 0 ? size_ : default_step_ms;
-        const std::int64_t rest = ms(time) % step;
-        return ms(time) - (rest < 0 ? rest + step : rest);
+    static void require_size(std::chrono::milliseconds size) {
+        consumer_loop::require(size.count() > 0 && size <= max_size,
+                               "the size of a window is 1 ms to 100 years");
     }
     std::int64_t closed_by(stream::timestamp watermark) const {
-        return watermark >= stream::end_of_time ? end_of_time : start_of_window(watermark);
+        if (watermark >= stream::end_of_time) return end_of_time;
+        return sizes_.size != 0 ? sizes_.window_at(ms(watermark)).first
+                                : window_sizes::round_down(ms(watermark), default_step_ms);
     }
-    void check_size(std::int64_t size) const {
-        if (size_ == 0 || size == size_) return;
-        throw std::runtime_error("consumer: the job has windows of " + std::to_string(size) +
-                                 " ms, and this program of " + std::to_string(size_) +
-                                 " ms; another size needs a new job, or a savepoint without them");
+    /// Whether no checkpoint has any of its inputs yet.
+    static bool is_new(std::uint32_t group, const consumer_restore& from) {
+        return std::ranges::none_of(from.input_groups, [&](const auto& input) {
+            return input.second == group && !from.inputs.at(input.first).position.empty();
+        });
+    }
+    void on_drop(std::uint32_t group) {
+        run_.may_publish = true; // no checkpoint may have the new tables beside the old summaries
+        log_(log_level::warning, "totals_dropped",
+             "key group " + std::to_string(group) +
+                 " has dropped its part of the running total, and of all windows that had not "
+                 "come; those that are still open will be partial");
+    }
+    void restore_group(std::uint32_t id) {
+        auto [size, closed] =
+            tables_.marks.find(id, 0).value_or(std::pair(std::int64_t{0}, start_of_time));
+        closed = (std::max)(closed, run_.watermark);
+        groups_[id] = {size, closed, tables_.last_drop(id), size == sizes_.size};
+        if (size == 0 || sizes_.size == 0) return;
+
+        sizes_.check(size);
+        for (const auto& table : {tables_.open, tables_.merged})
+            if (const auto first = tables::first_until(table, id, end_of_time))
+                sizes_.check(first->first.second - first->first.first);
+        if (size == sizes_.size) return;
+        std::int64_t end = closed < end_of_time ? closed : run_.watermark;
+        tables_.open.scan(id, {}, {}, [&](const window_key& key, const Totals&) {
+            end = (std::max)(end, key.second);
+        });
+        sizes_.check_former_end(end);
     }
     void set_committed(committed_value value) {
         const std::lock_guard held(committed_guard_);
@@ -223,17 +275,32 @@ private:
 
     void receive(summary& received, std::uint64_t epoch, bool continues) {
         committed_value value{.total = nullptr, .epoch = epoch};
-        if (run_.may_publish) value.total = std::make_shared<Totals>(std::move(received.total));
+        const bool is_dropped = received.last_drop() < requested_drop();
+        if (is_dropped) received = {};
+        run_.total_bytes = tables::size_of(received.total);
+        run_.progress = from_stored(received.progress.value());
+        if (run_.may_publish && !is_dropped)
+            value.total = std::make_shared<Totals>(std::move(received.total));
+        run_.total = value.total;
+        if (!received.has_whole_total()) value.total.reset();
         set_committed(std::move(value));
         if (!continues) return;
 
         run_.streams_closed = received.streams_closed.value().value_or(start_of_time);
         run_.may_have_complete = groups_.contains(0);
         for (const auto& [key, part] : received.windows) {
-            check_size(key.second - key.first);
+            if (sizes_.size != 0) check_window(key);
             run_.last_end = (std::max)(run_.last_end, key.second);
             if (groups_.contains(0)) crdt::merge(tables_.merged.update(0, key), part);
         }
+    }
+
+    void check_window(const window_key& key) const {
+        sizes_.check(key.second - key.first);
+        if (key != sizes_.window_at(key.first) && groups_.contains(0))
+            log_(log_level::warning, "window_partial",
+                 window_name(key.first) + " overlaps windows of another size, since the job's "
+                                          "programs have differed in resize_windows");
     }
 
     /// Returns the group's watermark.
@@ -255,21 +322,32 @@ private:
             if (run_.awaits_last_windows || next_complete()) progress.is_unfinished = true;
         }
 
-        const bool sends = !next.windows.empty();
+        if (progress.progress) group.progress = progress.progress;
+        const bool sends = !next.windows.empty() || group.progress;
         const bool has_changed = sends || group.is_summary_stale || tables_.has_changed_total(id);
         if (run_.may_publish && (has_changed || progress.is_damaged)) {
             next.total = tables_.total(id);
             if (group.has_stream) next.streams_closed.assign({}, group.closed);
+            if (const auto time = std::exchange(group.progress, {}))
+                next.progress.assign({}, ms(*time));
+            if (group.drop != 0) next.drops.assign({}, group.drop);
+            if (tables_.has_newer_total(id)) next.note_skipped_fields();
             into.summaries[id] = std::move(next);
-            group.is_summary_stale = sends; // the next one must not repeat these windows
+            group.is_summary_stale = sends; // the next one must not repeat that
         }
         return (std::max)(held.value_or(group.closed), run_.watermark);
     }
     void close_until(std::uint32_t id, std::int64_t time) {
         group_state& group = groups_.at(id);
-        if (time <= group.closed && (size_ == 0 || size_ == group.size)) return;
-        group.closed = (std::max)(group.closed, time);
-        group.size = size_ != 0 ? size_ : group.size;
+        const std::int64_t closed = (std::max)(group.closed, time);
+        // Until the group reaches the boundary, a program with the former size may take it over.
+        const bool is_resized = group.is_resized || closed >= sizes_.boundary;
+        const std::int64_t size = sizes_.size == 0 ? group.size
+                                  : is_resized     ? sizes_.size
+                                                   : sizes_.former;
+        if (closed == group.closed && size == group.size) return;
+        group.closed = closed;
+        group.size = size;
         group.is_summary_stale = true;
         tables_.marks.put(id, 0, {group.size, group.closed});
     }
@@ -297,7 +375,7 @@ private:
 
     tables tables_;
     consumer_logger log_;
-    std::int64_t size_ = 0; ///< of a window in milliseconds; 0 without windows
+    window_sizes sizes_;
     handler on_window_;
     bool reads_stream_ = false;
     bool has_warned_of_handler_ = false;
@@ -317,6 +395,7 @@ class job_aggregates<std::monostate> {
 public:
     using summary = std::monostate;
     job_aggregates(stream::keyed_state&, const consumer_logger&) {}
+    static std::uint32_t requested_drop() { return 0; }
 };
 
 } // namespace joinery::extras::detail

@@ -4,6 +4,7 @@
 #include "../../../../crdt/lattice.hpp"
 #include "../../../../stream/checkpointer_events.hpp"
 #include "../../../../wire/codec.hpp"
+#include "job_summary.hpp"
 
 #include <concepts>
 #include <cstddef>
@@ -57,6 +58,11 @@ public:
         return nullptr;
     }
 
+    /// Forgets the summaries from before the drop_totals with this number.
+    void drop_summaries(std::uint32_t drop) {
+        std::erase_if(stored_.summaries,
+                      [&](const auto& each) { return is_dropped_summary(each.second, drop); });
+    }
     void begin_generation(std::uint32_t key_groups) {
         key_groups_ = key_groups;
         stream::checkpoint_restore<Summary> restore;
@@ -137,7 +143,7 @@ private:
         Summary all{};
         for ([[maybe_unused]] const auto& each : stored_.summaries) {
             if constexpr (has_summary)
-                crdt::merge(all, wire::decode<Summary>(each.second));
+                crdt::merge(all, Summary::from_bytes(each.second));
             else
                 throw std::runtime_error("consumer_driver: the checkpoint has totals, and this "
                                          "program has none");

@@ -31,7 +31,16 @@ struct read_position {
         return digest != 0 ? std::optional(digest - 1) : std::nullopt;
     }
     /// At offset 0 the digest is unused, and keeps what was seen of the beginning.
-    void note_empty_until(std::uint64_t end) { digest = end + 1; }
+    void note_empty_until(std::uint64_t end) {
+        last = 0;
+        digest = end + 1;
+    }
+    /// The partition is empty, and its first offset is unknown. At offset 0 `last` is unused too.
+    void note_empty_without_end() {
+        last = 1;
+        digest = 0;
+    }
+    bool was_empty_without_end() const { return !first_needed() && last != 0; }
 
     std::string text() const {
         std::string all;

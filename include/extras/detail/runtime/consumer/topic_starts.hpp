@@ -17,7 +17,7 @@
 namespace joinery::extras::detail {
 
 using partition_groups = std::map<std::uint32_t, std::uint32_t>; ///< the key group of each
-using start_offsets = std::map<std::uint32_t, std::uint64_t>;    ///< by partition
+using start_offsets = std::map<std::uint32_t, input_start>;      ///< by partition
 
 /// The partitions without a position that existed when the job first saw the topic. One that was
 /// added later has no history to skip. Each key group notes that number of partitions, since a
@@ -51,7 +51,7 @@ inline start_offsets starts_of_group(const consumer_context& context, const cons
     std::string missing;
     for (const std::uint32_t partition : partitions) {
         if (const auto offset = group.committed(partition))
-            starts[partition] = *offset;
+            starts[partition] = {*offset};
         else
             missing += (missing.empty() ? "" : ", ") + topic.input_of(partition);
     }
@@ -101,9 +101,12 @@ inline start_offsets find_starts(consumer_context& context, const consumer_topic
 
     const auto* time = std::get_if<stream::timestamp>(&topic.options.starts_at);
     start_offsets starts;
-    for (const std::uint32_t partition : partitions)
-        starts[partition] =
-            topic.source->offset_at(partition, time != nullptr ? *time : stream::end_of_time);
+    for (const std::uint32_t partition : partitions) {
+        const std::uint64_t end = topic.source->offset_at(partition, stream::end_of_time);
+        const std::uint64_t found =
+            time != nullptr ? topic.source->offset_at(partition, *time) : end;
+        starts[partition] = found < end ? input_start{found, *time, end} : input_start{found};
+    }
     return starts;
 }
 

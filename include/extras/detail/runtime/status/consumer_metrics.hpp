@@ -43,6 +43,12 @@ public:
             if (input.watermark) out.sample(labels_of(input), seconds_value(*input.watermark));
         out.family("undelivered_bytes", "gauge", "Output of this worker that the sink lacks.");
         out.sample("", std::to_string(status_.undelivered_bytes));
+        if (const auto& totals = status_.totals) {
+            out.family("totals_bytes", "gauge", "The running total or a larger part of a window.");
+            out.sample("", std::to_string(totals->bytes));
+            out.family("totals_limit_bytes", "gauge", "The size beyond which the job stops.");
+            out.sample("", std::to_string(totals->limit));
+        }
         return out.text();
     }
 

@@ -1,0 +1,147 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "consumer_context.hpp"
+#include "input_notes.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <utility>
+#include <vector>
+
+namespace joinery::extras::detail {
+
+/// The latest event time of one input. Its records move it, and so does the option `idle`.
+///
+/// With idle_follows_inputs, the progress of other inputs becomes a candidate, which this input
+/// takes over if it stays quiet for another `idle`. So after an outage of all inputs, each has that
+/// long to resume.
+///
+/// Invariant  the time never falls. Waits count only while a worker reads the input, and they go on
+///            in the next generation.
+class input_time {
+    using clock = consumer_context::clock;
+    using milliseconds = std::chrono::milliseconds;
+
+public:
+    explicit input_time(const consumer_context& context) : context_(context) {}
+
+    void restore(stream::timestamp latest, const input_notes& stored) {
+        latest_ = latest;
+        if (options().watermark_needs_two_records) previous_ = stored.previous;
+        last_record_ = context_.now - milliseconds(stored.quiet_ms);
+        if (!options().idle_follows_inputs) return;
+        idle_barriers_ = is_idle() ? 2 : 0;
+        candidate_ = from_stored(stored.candidate);
+        candidate_since_ = context_.now - milliseconds(stored.candidate_ms);
+        last_progress_ = from_stored(stored.last_progress);
+    }
+
+    stream::timestamp latest() const { return latest_; }
+    clock::time_point last_record() const { return last_record_; }
+
+    /// A record has come that is no dead letter.
+    void on_record() {
+        last_record_ = context_.now;
+        idle_barriers_ = 0;
+        candidate_.reset();
+    }
+    /// For watermark_needs_two_records: the earlier time of this record and the last handled one of
+    /// its log. A partition without logs counts as log 0.
+    stream::timestamp confirmed_time(std::uint64_t log, stream::timestamp time) {
+        unhandled_.emplace(log, time.time_since_epoch().count());
+        const auto found = previous_.find(log);
+        if (found == previous_.end()) return stream::start_of_time;
+        return (std::min)(time, stream::timestamp(milliseconds(found->second)));
+    }
+    /// Only now does that record count, since one that is read twice must not confirm itself.
+    void on_handled() {
+        if (!unhandled_) return;
+        previous_[unhandled_->first] = unhandled_->second;
+        unhandled_.reset();
+    }
+    /// `logs` are all that the partition has, or none if the source does not know yet.
+    void on_listing(const std::vector<stream::log_status>& logs) {
+        if (logs.empty()) return;
+        std::erase_if(previous_, [&](const auto& each) {
+            return std::ranges::count(logs, each.first, &stream::log_status::id) == 0;
+        });
+    }
+    /// The input's records have reached this time.
+    void raise(stream::timestamp time) {
+        if (time <= latest_) return;
+        latest_ = time;
+        has_progressed_ = true;
+    }
+    /// At each barrier: the latest time, if records have moved it in this epoch.
+    std::optional<stream::timestamp> take_progress() {
+        if (is_idle() && idle_barriers_ < 2) ++idle_barriers_;
+        return std::exchange(has_progressed_, false) ? std::optional(latest_) : std::nullopt;
+    }
+
+    /// `time` is the least progress of the inputs that have made any in the last epoch. It counts
+    /// if this input was idle when that began, since otherwise all may have stopped together.
+    void on_progress_elsewhere(stream::timestamp time) {
+        const bool has_no_time = latest_ == stream::start_of_time && previous_.empty();
+        if (idle_barriers_ < 2 && !has_no_time) return;
+        last_progress_ = time;
+        if (!candidate_) candidate_since_ = context_.now;
+        candidate_ = (std::min)(candidate_.value_or(time), time);
+    }
+    /// Call it a few times a second, while the option `idle` is set and the input is caught up.
+    void on_caught_up() {
+        last_caught_up_ = context_.now;
+        if (!is_idle()) return;
+        if (!options().idle_follows_inputs)
+            latest_ = (std::max)(latest_, context_.wall - options().idle);
+        else if (candidate_ && context_.now >= candidate_since_ + options().idle)
+            take_candidate();
+    }
+    /// Whether `idle` moves it, or will once its waits are over.
+    bool is_moved_by_idle() const {
+        if (options().idle.count() == 0 || context_.now > last_caught_up_ + context_.timeout)
+            return false;
+        return !options().idle_follows_inputs || candidate_ > latest_ ||
+               context_.now <= last_record_ + options().idle + context_.timeout;
+    }
+
+    void save(input_notes& into) const {
+        into.previous = previous_;
+        into.quiet_ms = waited_since(last_record_);
+        if (!candidate_) return;
+        into.candidate = to_stored(candidate_);
+        into.candidate_ms = waited_since(candidate_since_);
+        into.last_progress = to_stored(last_progress_);
+    }
+
+private:
+    const consumer_options& options() const { return context_.options; }
+    bool is_idle() const { return context_.now >= last_record_ + options().idle; }
+    /// No wait is longer than `idle`, so the notes of an idle input do not change.
+    std::int64_t waited_since(clock::time_point then) const {
+        const auto waited = std::chrono::floor<milliseconds>(context_.now - then);
+        return (std::min)(waited, options().idle).count();
+    }
+    void take_candidate() {
+        latest_ = (std::max)(latest_, candidate_.value_or(latest_));
+        candidate_ = last_progress_ > latest_ ? last_progress_ : std::nullopt;
+        candidate_since_ = context_.now;
+    }
+
+    const consumer_context& context_;
+    stream::timestamp latest_ = stream::start_of_time; ///< also of the record that is read ahead
+    input_notes::times_by_log previous_;
+    std::optional<std::pair<std::uint64_t, std::int64_t>> unhandled_; ///< its log and time
+    bool has_progressed_ = false;
+    clock::time_point last_record_;
+    clock::time_point last_caught_up_ = context_.now;
+
+    int idle_barriers_ = 0; ///< since the last record, up to two
+    std::optional<stream::timestamp> candidate_;
+    std::optional<stream::timestamp> last_progress_; ///< of other inputs: the next candidate
+    clock::time_point candidate_since_;
+};
+
+} // namespace joinery::extras::detail

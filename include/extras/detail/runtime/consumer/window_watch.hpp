@@ -1,0 +1,119 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "aggregates_port.hpp"
+#include "assignment.hpp"
+
+#include <algorithm>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace joinery::extras::detail {
+
+/// Names the inputs that hold up the windows of the whole job. It decides nothing.
+///
+/// An input holds up a window that others have passed if it is quiet and `idle` does not move it,
+/// or if a record that was written a timeout later still has an earlier time. A backlog is neither.
+class window_watch {
+    using clock = consumer_context::clock;
+
+public:
+    window_watch(consumer_context& context, const aggregates_port& aggregates)
+        : context_(context), aggregates_(aggregates) {}
+
+    /// Why windows wait; empty if they do not.
+    const std::string& problem() const { return problem_; }
+    /// At each restore.
+    void forget() {
+        problem_.clear();
+        waits_.clear();
+    }
+
+    /// Once a second.
+    void check(const assignment& inputs) {
+        const std::vector<const consumer_input*> streams = open_streams(inputs);
+        stream::timestamp greatest = stream::start_of_time;
+        for (const consumer_input* input : streams)
+            greatest = (std::max)(greatest, input->watermark());
+
+        std::vector<const consumer_input*> holding;
+        for (const consumer_input* input : streams) {
+            const auto end = aggregates_.held_window_end(input->watermark(), greatest);
+            if (!end)
+                waits_.erase(input);
+            else if (has_stuck_time(*input, *end))
+                holding.insert(holding.begin(), input); // idle inputs may be following it
+            else if (is_silent(*input))
+                holding.push_back(input);
+        }
+        if (holding.empty()) return problem_.clear();
+
+        const bool is_new = problem_.empty();
+        problem_ = "the job's windows wait for the input " + holding.front()->name();
+        if (holding.size() > 1) problem_ += " and " + std::to_string(holding.size() - 1) + " more";
+        problem_ += cause_of(*holding.front());
+        if (is_new) context_.log(log_level::warning, "windows_waiting", problem_);
+    }
+
+private:
+    /// Of one input, for the windows until `end`.
+    struct wait {
+        stream::timestamp end;
+        clock::time_point since;
+        /// The records from this offset on were written after the timeout.
+        std::optional<std::uint64_t> overdue_from = {};
+    };
+
+    static std::vector<const consumer_input*> open_streams(const assignment& inputs) {
+        std::vector<const consumer_input*> all;
+        for (const auto& [id, group] : inputs.groups())
+            for (const consumer_input& input : group.inputs)
+                if (!input.topic().options.is_table && !input.has_ended()) all.push_back(&input);
+        return all;
+    }
+    bool is_silent(const consumer_input& input) const {
+        // The progress of other inputs takes a commit to arrive.
+        const bool may_follow_soon = context_.options.idle_follows_inputs &&
+                                     context_.now <= waits_.at(&input).since + context_.timeout;
+        return input.is_quiet() && !input.time().is_moved_by_idle() && !may_follow_soon;
+    }
+    bool has_stuck_time(const consumer_input& input, stream::timestamp end) {
+        const wait fresh{end, context_.now};
+        wait& its = waits_.try_emplace(&input, fresh).first->second;
+        const consumer_input::timed_record& last = input.last_timed();
+        const bool is_overdue = its.overdue_from && last.end > *its.overdue_from;
+        if (input.watermark() >= its.end || (is_overdue && last.time >= its.end)) {
+            its = fresh;
+            return false;
+        }
+        if (!its.overdue_from && context_.now > its.since + context_.timeout) {
+            its.overdue_from = input.end_offset();
+            if (!its.overdue_from && !input.is_awaited()) its.overdue_from = input.next_offset();
+        }
+        return is_overdue;
+    }
+    std::string cause_of(const consumer_input& input) const {
+        if (!is_silent(input)) {
+            const stream::timestamp time = input.last_timed().time;
+            if (time == stream::start_of_time) return ", whose records have no time";
+            return ", whose records are behind those of others: the time of its last one is " +
+                   std::to_string(time.time_since_epoch().count()) + " ms since 1970";
+        }
+        std::string cause = ", where no record has come for longer than epoch_timeout";
+        if (input.has_only_dead_letters()) cause += ", except dead letters";
+        if (input.is_awaited()) return cause + "; it is behind, or has an open transaction";
+        if (context_.options.idle.count() == 0) return cause + "; the option idle lets them close";
+        return cause;
+    }
+
+    consumer_context& context_;
+    const aggregates_port& aggregates_;
+    std::string problem_;
+    std::map<const consumer_input*, wait> waits_;
+};
+
+} // namespace joinery::extras::detail
