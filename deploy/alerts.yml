@@ -309,12 +309,14 @@ groups:
           summary: A quiet topic holds back the timers of a consumer
           runbook: docs/checkpointer/runbook.md#timers-do-not-fire
       # Each worker counts for itself. increase() misses what it counts before its first scrape.
+      # A series has gaps while scrapes fail, or while another worker has the partition.
       - alert: JoineryConsumerDeadLetters
         expr: >-
           count by (job, topic, reason) (
           increase(joinery_job_dead_letters_total{topic!=""}[15m]) > 0
           or joinery_job_dead_letters_total{topic!=""} > 0
-          unless joinery_job_dead_letters_total offset 15m)
+          unless joinery_job_dead_letters_total
+          <= max_over_time(joinery_job_dead_letters_total[1d] offset 15m))
         labels: {severity: warning}
         annotations:
           summary: A consumer has new dead letters

@@ -38,6 +38,8 @@ spec:
   template:
     metadata:
       labels: {app: joinery-workers}
+      annotations: # otherwise the emptyDir keeps the autoscaler from removing the node
+        cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes: scratch
     spec:
       terminationGracePeriodSeconds: 420 # the warm-up, a restore and two epochs
       automountServiceAccountToken: false

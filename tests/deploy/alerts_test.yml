@@ -894,3 +894,26 @@ tests:
               summary: A consumer has new dead letters
               runbook: docs/checkpointer/runbook.md#dead-letters
       - {alertname: JoineryConsumerDeadLetters, eval_time: 50m, exp_alerts: []}
+  - name: JoineryConsumerDeadLetters takes no gap in a series for new letters
+    interval: 1m
+    input_series:
+      # One scrape fails.
+      - series: joinery_job_dead_letters_total{job="joinery",topic="clicks",partition="0",reason="bad"}
+        values: 3x59 stale 3x60
+      # A partition leaves its worker, and comes back.
+      - series: joinery_job_dead_letters_total{job="joinery",topic="clicks",partition="1",reason="late"}
+        values: 3x59 stale _x19 3x60
+      # The same, with a new letter before the next scrape.
+      - series: joinery_job_dead_letters_total{job="joinery",topic="clicks",partition="2",reason="future"}
+        values: 3x59 stale _x39 4x20
+    alert_rule_test:
+      - {alertname: JoineryConsumerDeadLetters, eval_time: 75m, exp_alerts: []}
+      - {alertname: JoineryConsumerDeadLetters, eval_time: 90m, exp_alerts: []}
+      - alertname: JoineryConsumerDeadLetters
+        eval_time: 105m
+        exp_alerts:
+          - exp_labels: {job: joinery, topic: clicks, reason: future, severity: warning}
+            exp_annotations:
+              summary: A consumer has new dead letters
+              runbook: docs/checkpointer/runbook.md#dead-letters
+      - {alertname: JoineryConsumerDeadLetters, eval_time: 118m, exp_alerts: []}

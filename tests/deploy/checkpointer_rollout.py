@@ -84,6 +84,7 @@ def check_scratch_space() -> None:
     volume = re.search(r"- name: (\w+)\n +emptyDir: ", MANIFEST)
     assert volume, "the pod has no emptyDir"
     assert re.search(rf"- {{name: {volume[1]}, mountPath: [/\w]+}}", MANIFEST), "it is not writable"
+    assert f"/safe-to-evict-local-volumes: {volume[1]}\n" in MANIFEST, "it blocks scaling down"
     request = re.search(r"requests: {.*ephemeral-storage: (\d+)Gi", MANIFEST)
     assert request, "the worker requests no ephemeral storage"
     share_after_failure = JOB_STATE_GIB / (REPLICAS - 1)

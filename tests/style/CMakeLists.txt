@@ -65,8 +65,8 @@ set_tests_properties(style.tidy PROPERTIES LABELS "style;tidy" TIMEOUT 2400 RUN_
 find_program(JOINERY_RUFF ruff PATHS "${PROJECT_SOURCE_DIR}/build/ruff/bin" NO_DEFAULT_PATH)
 mark_as_advanced(JOINERY_RUFF)
 if(JOINERY_RUFF)
-  add_test(NAME style.python COMMAND "${JOINERY_RUFF}" check --no-cache bench examples tests scripts
-    conanfile.py WORKING_DIRECTORY "${PROJECT_SOURCE_DIR}")
+  add_test(NAME style.python COMMAND "${JOINERY_RUFF}" check --no-cache bench deploy examples tests
+    scripts conanfile.py WORKING_DIRECTORY "${PROJECT_SOURCE_DIR}")
   set_tests_properties(style.python PROPERTIES LABELS style)
 elseif(JOINERY_ALL_TESTS)
   joinery_skip(style.python "it needs ruff: scripts/setup --examples")
