@@ -52,6 +52,19 @@ bool get_header(reader& r) {
     return r.ok();
 }
 
+/// Makes the exception that is being handled the reader's error.
+inline void fail_by_exception(reader& r) noexcept {
+    try {
+        throw;
+    } catch (const std::bad_alloc&) {
+        r.fail(errc::too_large);
+    } catch (const std::length_error&) {
+        r.fail(errc::too_large);
+    } catch (...) {
+        r.fail(errc::bad_value); // a user's cereal function threw
+    }
+}
+
 /// The value that `read` fills from the whole of the reader's bytes; every way to fail becomes the
 /// reader's error, which ends up in `why`.
 template <class T, class Read>
@@ -63,12 +76,8 @@ std::optional<T> guarded(reader& r, error& why, Read read) noexcept {
         why = r.error();
         if (r.ok()) return std::optional<T>(std::in_place, std::move(value));
         return std::nullopt;
-    } catch (const std::bad_alloc&) {
-        r.fail(errc::too_large);
-    } catch (const std::length_error&) {
-        r.fail(errc::too_large);
     } catch (...) {
-        r.fail(errc::bad_value); // a user's cereal function threw
+        fail_by_exception(r);
     }
     why = r.error();
     return std::nullopt;
@@ -148,10 +157,15 @@ template <class T>
 bool decode_nested(std::span<const std::byte> bytes, T& value, const limits& allowed = {},
                    unknown_fields unknown = unknown_fields::refuse) noexcept {
     reader r(bytes, allowed, unknown);
-    error why;
-    auto read = detail::guarded<T>(r, why, [&](T& into) { get(r, into); });
-    if (read) value = std::move(*read);
-    return read.has_value();
+    try {
+        T read{};
+        get(r, read);
+        if (r.left() != 0) r.fail(errc::trailing_bytes);
+        if (r.ok()) value = std::move(read);
+    } catch (...) {
+        detail::fail_by_exception(r);
+    }
+    return r.ok();
 }
 
 } // namespace joinery::wire

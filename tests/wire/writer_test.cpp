@@ -52,6 +52,40 @@ TEST_CASE("the longest varint has ten bytes") {
     CHECK(w.take() == bytes_of({255, 255, 255, 255, 255, 255, 255, 255, 255, 1}));
 }
 
+TEST_CASE("a varint of any width has seven bits in each byte, and is read back") {
+    for (unsigned shift = 0; shift < 64; ++shift)
+        for (const std::uint64_t bits : {0xffffffffffffffffU, 0x8123456789abcdefU}) {
+            const std::uint64_t value = bits >> shift;
+            bytes expected(wire::max_varint);
+            expected.resize(wire::store_varint(expected.data(), value));
+            wire::writer w;
+            w.varint(value);
+            CHECK(w.take() == expected);
+            wire::reader r(expected);
+            CHECK(r.varint() == value);
+            CHECK(r.left() == 0);
+        }
+}
+
+TEST_CASE("a message keeps its bytes when it outgrows the writer's inline memory") {
+    for (std::size_t before = 0; before < 260; ++before)
+        for (const std::size_t block : {1U, 40U, 600U})
+            for (const bool reserves : {false, true}) {
+                wire::writer w;
+                bytes expected(before, std::byte{1});
+                w.raw(expected);
+                if (reserves) w.reserve(before % 3);
+                w.raw(bytes(block, std::byte{2}));
+                w.varint(300);
+                expected.resize(before + block, std::byte{2});
+                expected.push_back(std::byte{0xac});
+                expected.push_back(std::byte{2});
+                REQUIRE(w.take() == expected);
+                w.u8(3);
+                REQUIRE(w.take() == bytes_of({3}));
+            }
+}
+
 TEST_CASE("a column of integers equals an explicit little-endian spelling") {
     check_column<std::uint8_t>({0, 1, 255});
     check_column<std::int8_t>({0, -1, 127});
