@@ -4,6 +4,7 @@
 #include "../containers/prefetch.hpp"
 #include "detail/compiler.hpp"
 
+#include "detail/container/map_codec.hpp"
 #include "detail/container/map_walks.hpp"
 #include "detail/container/ordered_chunks.hpp"
 #include "detail/container/sorted_items.hpp"
@@ -55,9 +56,10 @@ public:
     g_map update(replica_id self, const K& key, F f) {
         // First all that could fail afterwards.
         g_map delta;
-        const auto at = values_.lower_bound(key);
-        const bool fresh_key = at == values_.end() || detail::key_less(key, at->first);
-        L& change = delta.values_.append({fresh_key ? key : at->first, L{}});
+        const auto at = values_.seek(key);
+        const bool fresh_key = at.entry == nullptr;
+        const auto bottom = [&] { return key_and_value{fresh_key ? key : at.entry->first, L{}}; };
+        L& change = delta.values_.start(bottom).second;
         const auto mutate = [&](L& value) {
             const crdt::footprint<L> earlier(value, self);
             try {
@@ -75,7 +77,7 @@ public:
             change = mutate(fresh);
             if (!(fresh == L{})) values_.insert(at, {key, std::move(fresh)});
         } else {
-            change = mutate(at->second);
+            change = mutate(at.entry->second);
         }
         if (change == L{}) {
             delta.values_.clear();
@@ -143,8 +145,8 @@ public:
     /// The value under `key`, null if it is bottom; it stays there until the map changes. Reading
     /// never inserts.
     const L* find(const K& key) const {
-        const auto at = values_.find(key);
-        return at == values_.end() ? nullptr : &at->second;
+        const auto* const entry = values_.entry_of(key);
+        return entry == nullptr ? nullptr : &entry->second;
     }
     bool contains(const K& key) const { return values_.contains(key); }
     /// The keys and values in order, each with `first` and `second`; as a const std::map<K, L>.
@@ -199,16 +201,23 @@ public:
     template <class Make, class Join, class Added>
     g_map merge_made(const K& key, Make make, Join join_values, Added added) {
         static const L nothing{};
-        const auto at = values_.lower_bound(key);
-        const bool known = at != values_.end() && !detail::key_less(key, at->first);
-        g_map delta = lift(known ? at->first : key, make(known ? at->second : nothing));
-        if (delta.empty()) return delta;
-        writes_.add(delta.writes_);
-        const auto& made = delta.values_.back();
-        if (known)
-            join_values(at->second, made.second);
+        const auto at = values_.seek(key);
+        key_and_value* const known = at.entry;
+        g_map delta;
+        const auto& made = delta.values_.start([&] {
+            return key_and_value{known != nullptr ? known->first : key,
+                                 make(known != nullptr ? known->second : nothing)};
+        });
+        if (made.second == nothing) {
+            delta.values_.clear();
+            return delta;
+        }
+        delta.writes_.add_one();
+        writes_.add_one();
+        if (known != nullptr)
+            join_values(known->second, made.second);
         else
-            added(values_.insert(at, {made.first, made.second})->second);
+            added(values_.insert(at, key_and_value(made)).second);
         return delta;
     }
     /// See crdt::extend.
@@ -345,6 +354,7 @@ public:
         parts.flush();
     }
     stamp_t max_stamp() const {
+        if (const auto* const only = values_.lone()) return crdt::max_stamp(only->second);
         stamp_t greatest = 0;
         for (const auto& [key, value] : values_)
             greatest = (std::max)(greatest, crdt::max_stamp(value));
@@ -379,50 +389,8 @@ public:
                            [](const auto& entry) { return crdt::removes(entry.second); });
     }
 
-    void write(wire::writer& w) const {
-        w.varint(values_.size());
-        const auto key_of = [](const auto& entry) -> const auto& { return entry.first; };
-        wire::detail::in_wire_order<K>(values_, key_of, [&w](const auto& entry) {
-            wire::put(w, entry.first);
-            wire::put(w, entry.second);
-        });
-    }
-    void read(wire::reader& r) {
-        values_.clear();
-        const auto n = r.count(2);
-        const L bottom{};
-        const K* previous = nullptr;
-        K passed{};
-        typename values::sequence all(n);
-        bool sorted = std::same_as<order, std::less<K>>;
-        for (std::size_t i = 0; i < n; ++i) {
-            const std::size_t skipped = r.skipped_fields();
-            auto& [key, value] = all.next();
-            wire::get(r, key);
-            wire::get(r, value);
-            if (!r.ok()) return;
-            const bool strange = r.skipped_fields() != skipped && value == bottom;
-            const bool falls = previous != nullptr && !precedes(*previous, key);
-            if ((value == bottom && !strange) || (falls && !r.sorts()))
-                return r.fail(wire::errc::non_canonical);
-            sorted = sorted && !falls;
-            previous = &key;
-            if (!strange) continue;
-            passed = std::move(key); // only fields that this build does not know
-            previous = &passed;
-            all.drop();
-        }
-        values_ = values(std::move(all));
-        if (sorted) return;
-        values in_order;
-        for (auto& entry : values_) {
-            const auto at = in_order.lower_bound(entry.first);
-            if (at != in_order.end() && !(entry.first < at->first))
-                return r.fail(wire::errc::non_canonical);
-            in_order.insert(at, std::move(entry));
-        }
-        values_ = std::move(in_order);
-    }
+    void write(wire::writer& w) const { detail::map_codec<K, L>::write(w, values_); }
+    void read(wire::reader& r) { detail::map_codec<K, L>::read(r, values_); }
 
     friend bool operator==(const g_map& a, const g_map& b) {
         const auto alike = [](const auto& x, const auto& y) {
@@ -436,8 +404,8 @@ public:
 private:
     friend struct detail::map_access;
 
-    using order = wire::detail::wire_less<K>;
     using values = detail::ordered_chunks<K, L>;
+    using key_and_value = detail::map_entry<K, L>;
 
     /// map_values(f), where f gives bottom unless a key leads to one of the ids or is in `asked`.
     g_map cut(entry_id path, const id_set& ids, const g_map& asked,
@@ -474,9 +442,6 @@ private:
             parts.add(bytes - billed, [&](g_map& part) { part.join_at(key, std::move(piece)); });
             billed = bytes;
         });
-    }
-    static bool precedes(const K& a, const K& b) {
-        return detail::is_text<K> ? detail::key_less(a, b) : order{}(a, b);
     }
     void join_at(const K& key, L piece) {
         const auto at = values_.lower_bound(key);

@@ -51,10 +51,14 @@ public:
     std::uint64_t taken(replica_id id) const { return slots_.get(id).down; }
 
     /// See crdt::footprint.
-    gauge footprint(replica_id self) const { return {added(self), taken(self)}; }
+    gauge footprint(replica_id self) const {
+        const auto mine = slots_.get(self);
+        return {mine.up, mine.down};
+    }
     bool explains(const gauge& earlier, const pn_counter& delta, replica_id self) const {
-        return added(self) == (std::max)(earlier[0], delta.added(self)) &&
-               taken(self) == (std::max)(earlier[1], delta.taken(self));
+        const auto mine = slots_.get(self), theirs = delta.slots_.get(self);
+        return mine.up == (std::max)(earlier[0], theirs.up) &&
+               mine.down == (std::max)(earlier[1], theirs.down);
     }
 
     pn_counter() = default;

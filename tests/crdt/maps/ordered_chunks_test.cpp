@@ -17,6 +17,7 @@
 #include <doctest/doctest.h>
 
 #include <crdt/detail/causal/key_hints.hpp>
+#include <crdt/detail/container/distinct_sorted.hpp>
 #include <crdt/detail/container/ordered_chunks.hpp>
 #include <crdt/detail/container/sorted_items.hpp>
 #include <crdt/entries.hpp>
@@ -97,11 +98,13 @@ void compare_with_map(std::uint64_t seed, int steps, std::uint64_t keys) {
         const auto at = map.find(key);
         if (!grows && at != map.end()) {
             allocations_left = 0;
-            map.erase(at);
+            i % 2 == 0 ? map.erase(at) : map.erase(map.seek(key));
             allocations_left = unlimited;
             model.erase(key);
         } else if (grows && at == map.end()) {
-            CHECK(map.insert(map.lower_bound(key), {key, value})->second == value);
+            const auto& entry = i % 2 == 0 ? *map.insert(map.lower_bound(key), {key, value})
+                                           : map.insert(map.seek(key), {key, value});
+            CHECK(entry.second == value);
             model.emplace(key, value);
         } else if (grows) {
             at->second = value;
@@ -252,6 +255,41 @@ TEST_CASE("strings compare by words as they do by characters") {
             if (crdt::detail::key_less(x, y) != (x < y) ||
                 crdt::detail::key_equal(x, y) != (x == y))
                 FAIL("lengths ", x.size(), " and ", y.size());
+}
+
+TEST_CASE("a chunk's head compares as its key does") {
+    using head = crdt::detail::chunk_head<std::string>;
+    std::vector<std::string> keys;
+    for (std::size_t length = 0; length <= 26; ++length) {
+        keys.emplace_back(length, 'k');
+        for (std::size_t at = 0; at < length; ++at)
+            keys.emplace_back(length, 'k')[at] = at % 2 == 0 ? '\0' : '\xff';
+    }
+    std::size_t wrong = 0;
+    for (const auto& first : keys) {
+        const head its(first);
+        for (const auto& key : keys) wrong += its.is_above(head::sought(key)) != (key < first);
+    }
+    CHECK(wrong == 0);
+}
+
+TEST_CASE("of equal elements the first is kept, in order") {
+    for (const std::uint64_t n : {0U, 1U, 16U, 17U, 63U, 64U, 500U}) {
+        INFO("seed ", n);
+        rng random(n);
+        std::deque<std::string> elements;
+        std::vector<const std::string*> all, expected;
+        std::map<std::string, const std::string*> first;
+        for (std::uint64_t i = 0; i < n; ++i) {
+            const std::uint64_t number = random.below(n / 2 + 1);
+            const auto prefix = number % 2 == 0 ? "" : "of more than eight characters ";
+            all.push_back(&elements.emplace_back(prefix + std::to_string(number)));
+            first.emplace(*all.back(), all.back());
+        }
+        for (const auto& [element, address] : first) expected.push_back(address);
+        crdt::detail::distinct_sorted<std::string>::sort(all);
+        CHECK(all == expected);
+    }
 }
 
 TEST_CASE("items are sorted by key, and those of one key keep their order") {

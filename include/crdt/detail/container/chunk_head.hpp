@@ -46,19 +46,24 @@ public:
     explicit chunk_head(const std::string& key) : first_(words_of(key)) {
         if (key.size() > sizeof(words) || key.ends_with('\0')) whole_ = std::string(key);
     }
-    bool is_above(const sought& other) const {
-        for (std::size_t i = 0; i < first_.size(); ++i)
-            if (other.first[i] != first_[i]) return other.first[i] < first_[i];
+    [[gnu::always_inline]] bool is_above(const sought& other) const {
+        if (other.first[0] != first_[0]) [[likely]]
+            return other.first[0] < first_[0];
+        if (other.first[1] != first_[1]) return other.first[1] < first_[1];
+        if (other.first[2] != first_[2]) return other.first[2] < first_[2];
         return whole_ && other.key < *whole_;
     }
 
 private:
     /// The first character is the most significant; zeros follow the last.
     static words words_of(const std::string& key) {
-        words made{};
-        for (std::size_t i = 0; i < made.size() && 8 * i < key.size(); ++i)
-            made[i] = first_word(key.data() + 8 * i, key.size() - 8 * i);
-        return made;
+        const char* const text = key.data();
+        const std::size_t n = key.size();
+        if (n <= 8) return {first_word(text, n), 0, 0};
+        const auto word = [text](std::size_t at) { return word_at<std::uint64_t>(text + at); };
+        // A word that is not full is the last eight characters, without those of the word before.
+        if (n <= 16) return {word(0), word(n - 8) << 8 * (16 - n), 0};
+        return {word(0), word(8), n < 24 ? word(n - 8) << 8 * (24 - n) : word(16)};
     }
 
     words first_;

@@ -24,10 +24,16 @@ bool is_on_heap([[maybe_unused]] const K& key) {
     return false;
 }
 
+/// Prefetches the characters of a key that is a string.
+template <class K>
+[[gnu::always_inline]] inline void prefetch_key([[maybe_unused]] const K& key) {
+    if constexpr (std::is_same_v<K, std::string>) __builtin_prefetch(key.data());
+}
+
 /// Prefetches what an entry points to, as far as that is known.
 template <class K, class V>
 [[gnu::always_inline]] inline void prefetch_payload(const map_entry<K, V>& of) {
-    if constexpr (std::is_same_v<K, std::string>) __builtin_prefetch(of.first.data());
+    detail::prefetch_key(of.first);
     if constexpr (requires { prefetch_payload(of.second); }) prefetch_payload(of.second);
 }
 

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "distinct_sorted.hpp"
+
 #include <algorithm>
 #include <cstddef>
 #include <iterator>
@@ -112,10 +114,7 @@ public:
     sorted_cursor() = default;
     /// Of equal elements the first one is shown.
     explicit sorted_cursor(std::vector<const T*> all) {
-        const auto before = [](const T* a, const T* b) { return *a < *b; };
-        const auto equal = [](const T* a, const T* b) { return *a == *b; };
-        std::stable_sort(all.begin(), all.end(), before);
-        all.erase(std::unique(all.begin(), all.end(), equal), all.end());
+        distinct_sorted<T>::sort(all);
         if (!all.empty()) all_ = std::make_shared<const std::vector<const T*>>(std::move(all));
     }
 

@@ -47,9 +47,22 @@ bool merge_entry(Map& into, Entry&& entry, typename Map::iterator& at, Join& joi
     return grew;
 }
 
+/// The same for the entry of the usual delta: one search, and no iterator. Precondition: equal keys
+/// have equal bytes.
+template <class Map, class Entry, class Join, class Added>
+bool merge_lone(Map& into, Entry&& entry, Join& join_values, Added& added) {
+    const auto at = into.seek(entry.first);
+    if (at.entry != nullptr) return join_values(at.entry->second, entry.second);
+    added(into.insert(at, typename Map::value_type(std::forward<Entry>(entry))).second);
+    return true;
+}
+
 /// See g_map::merge. Precondition: `from` is not empty.
 template <class Map, class Join, class Added>
 bool merge_copies(Map& into, const Map& from, Join& join_values, Added& added) {
+    if constexpr (one_spelling<typename Map::key_type>())
+        if (const auto* const only = from.lone())
+            return detail::merge_lone(into, *only, join_values, added);
     bool grew = false;
     const auto take = [&](const auto& entry, auto& at) {
         grew |= detail::merge_entry(into, entry, at, join_values, added);
@@ -65,6 +78,9 @@ bool merge_copies(Map& into, const Map& from, Join& join_values, Added& added) {
 /// The same, after which `from` can only be destroyed.
 template <class Map, class Join, class Added>
 bool merge_originals(Map& into, Map& from, Join& join_values, Added& added) {
+    if constexpr (one_spelling<typename Map::key_type>())
+        if (auto* const only = from.lone())
+            return detail::merge_lone(into, std::move(*only), join_values, added);
     const bool walks = detail::is_sparse_among(into, from);
     const auto first = walks ? into.lower_bound(from.begin()->first) : into.end();
     if (walks && first == into.end() && chunk_splice<Map>::take(into, from, added)) return true;

@@ -3,16 +3,16 @@
 
 #include "../../../containers/aside.hpp"
 #include "../../../containers/column.hpp"
-#include "../../../containers/prefetch.hpp"
+#include "../value/in_place_result.hpp"
 #include "chunk_cursor.hpp"
 #include "chunk_head.hpp"
+#include "chunk_search.hpp"
 #include "chunk_sequence.hpp"
 #include "chunk_slot.hpp"
 #include "indexed_chunk.hpp"
 #include "plain_algorithms.hpp"
 
 #include <algorithm>
-#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <new>
@@ -47,8 +47,7 @@ class ordered_chunks {
     using head = chunk_head<K>;
     using sought = typename head::sought;
     using heads = containers::column<head>;
-    /// A twig is searched in groups of chunks: two rounds of cache misses instead of five.
-    static constexpr std::size_t group = indexed ? 8 : TwigRoom;
+    using search = chunk_search<ordered_chunks>;
 
     struct twig {
         heads firsts;
@@ -63,17 +62,12 @@ class ordered_chunks {
     struct place {
         std::size_t twig, chunk, index;
     };
-    struct pending_search {
-        const map_entry<K, V>* entry;
-        place at;
-        const slot* guess;
-    };
-    using batch = std::array<pending_search, 16>;
 
     template <class, class>
     friend class chunk_cursor;
     template <class>
     friend class chunk_splice;
+    friend search;
     static constexpr std::size_t twig_room = TwigRoom;
 
 public:
@@ -83,6 +77,11 @@ public:
     using iterator = chunk_cursor<ordered_chunks, slot>;
     using const_iterator = chunk_cursor<const ordered_chunks, const slot>;
     using sequence = chunk_sequence<Slot, ChunkRoom, chunk>;
+    /// Where a key is or belongs, and its entry if it is there. Valid until the map changes.
+    struct spot {
+        value_type* entry;
+        place at;
+    };
 
     ordered_chunks() = default;
     /// Precondition: the keys ascend.
@@ -104,10 +103,14 @@ public:
     }
     ordered_chunks& operator=(ordered_chunks&& other) noexcept {
         if (this == &other) return *this;
-        lone_ = std::move(other.lone_);
-        flat_ = std::move(other.flat_);
-        tree_ = std::move(other.tree_);
-        other.clear();
+        clear();
+        if (other.lone_) {
+            lone_.emplace(std::move(*other.lone_));
+            other.lone_.reset();
+        } else {
+            flat_ = std::move(other.flat_);
+            tree_ = std::move(other.tree_);
+        }
         return *this;
     }
     ~ordered_chunks() = default;
@@ -121,29 +124,36 @@ public:
     const_iterator end() const { return {}; }
 
     /// The first entry whose key is not below `key`.
-    iterator lower_bound(const K& key) { return {*this, place_of(key)}; }
-    const_iterator lower_bound(const K& key) const { return {*this, place_of(key)}; }
+    iterator lower_bound(const K& key) { return {*this, search::find(*this, key).at}; }
+    const_iterator lower_bound(const K& key) const { return {*this, search::find(*this, key).at}; }
     /// Calls f(entry, lower_bound(its key)) for each entry of `keys`; f may insert into `in`.
-    /// Searches are batched to overlap their cache misses, which halves the time to merge 30 keys
-    /// into 500,000. If `walks`, f advances `at` instead.
+    /// If `walks`, f advances `at` instead.
     template <class Self, class Keys, class F,
               class Cursor = decltype(std::declval<Self&>().begin())>
     static void search_each(Self& in, Keys& keys, F f, bool walks = false, Cursor at = {}) {
-        batch all;
-        std::size_t i = 0, size_then = 0;
-        for (auto next = keys.begin(); next != keys.end(); ++next, i = (i + 1) % all.size()) {
-            if (!walks) {
-                if (i == 0 && in.tree_ && !keys.lone_) size_then = in.fetch_batch(next, all);
-                const bool fetched = size_then != 0 && size_then == in.size();
-                at = {in, fetched ? in.place_in(all[i].at, next->first, all[i].guess)
-                                  : in.place_of(next->first)};
-            }
+        typename search::batch searches;
+        for (auto next = keys.begin(); next != keys.end(); ++next) {
+            if (!walks)
+                at = {in,
+                      keys.lone_ ? search::find(in, next->first).at : searches.locate(in, next)};
             f(*next, at);
         }
     }
-    iterator find(const K& key) { return found(lower_bound(key), key); }
-    const_iterator find(const K& key) const { return found(lower_bound(key), key); }
-    bool contains(const K& key) const { return find(key) != end(); }
+    iterator find(const K& key) {
+        const spot found = search::find(*this, key);
+        return found.entry != nullptr ? iterator(*this, found.at) : end();
+    }
+    const_iterator find(const K& key) const {
+        const spot found = search::find(*this, key);
+        return found.entry != nullptr ? const_iterator(*this, found.at) : end();
+    }
+    bool contains(const K& key) const { return entry_of(key) != nullptr; }
+    /// find() and lower_bound() without the cost of an iterator.
+    const value_type* entry_of(const K& key) const { return search::find(*this, key).entry; }
+    spot seek(const K& key) { return search::find(*this, key); }
+    /// The entry of a map that has never had more than one, such as the usual delta; else null.
+    value_type* lone() { return lone_ ? &**lone_ : nullptr; }
+    const value_type* lone() const { return lone_ ? &**lone_ : nullptr; }
     /// Whether so many ascending keys are found sooner by skip_to() than by lower_bound().
     bool worth_a_walk(std::size_t keys) const { return keys > size() / (indexed ? 8 : ChunkRoom); }
     /// Precondition: not empty.
@@ -157,20 +167,28 @@ public:
     iterator insert(const_iterator before, value_type&& entry) {
         slot made{std::move(entry)};
         if (flat_.size() == ChunkRoom) grow_tree();
-        auto at = place_before(before, (*made).first);
-        if (!tree_) return insert_flat(at.index, std::move(made));
-        if (chunk_at(at).size() == ChunkRoom) split(at, (*made).first);
-        auto& here = chunk_at(at);
-        if (here.size() == here.capacity()) here.reserve(room_for(here.size(), (*made).first));
-        if constexpr (indexed) here.index_new(at.index, (*made).first);
-        here.insert_reserved(at.index, std::move(made));
-        ++tree_->size;
-        return {*this, at};
+        return {*this, insert_at(place_before(before, (*made).first), std::move(made))};
+    }
+    /// The same where seek() has not found the key.
+    value_type& insert(const spot& absent, value_type&& entry) {
+        slot made{std::move(entry)};
+        if (flat_.size() == ChunkRoom) grow_tree();
+        const place at = insert_at(absent.at, std::move(made));
+        return *first_of(at.twig, at.chunk)[at.index];
+    }
+    /// Builds the first entry, make(), where it stays. Precondition: the map is empty.
+    template <class Make>
+    value_type& start(Make make) {
+        return *lone_.emplace(in_place_result<slot, Make>{make});
     }
     /// insert() for a key behind all others.
-    V& append(value_type&& entry) {
-        if (empty()) return (*lone_.emplace(slot{std::move(entry)})).second;
-        return insert(end(), std::move(entry))->second;
+    V& append(value_type&& entry) { return append_slot(slot{std::move(entry)}); }
+    /// The same for an entry that has its slot already, and so its address if that is a box.
+    V& append_slot(slot&& made) {
+        if (empty()) return (*lone_.emplace(std::move(made))).second;
+        if (flat_.size() == ChunkRoom) grow_tree();
+        const place at = insert_at(behind_all(), std::move(made));
+        return (*first_of(at.twig, at.chunk)[at.index]).second;
     }
 
     /// Gives an entry another key, which equals the one it has. If memory runs out, nothing has
@@ -182,20 +200,14 @@ public:
     }
 
     void erase(const_iterator at) noexcept {
-        if (!tree_) {
-            if (size() == 1) return clear();
-            flat_.erase(flat_.begin() + (at.at_ - flat_.data()));
-            return;
-        }
-        if (tree_->size == 1) return clear();
-        auto& here = tree_->twigs[at.twig_].chunks[at.chunk_];
-        here.erase(here.begin() + (at.at_ - here.data()));
-        --tree_->size;
-        if (here.size() <= ChunkRoom / 4) tend(at.twig_, at.chunk_);
+        const auto index = static_cast<std::size_t>(at.at_ - first_of(at.twig_, at.chunk_));
+        erase_at({at.twig_, at.chunk_, index});
     }
+    /// The same where seek() has found the key.
+    void erase(const spot& found) noexcept { erase_at(found.at); }
     void clear() noexcept {
         lone_.reset();
-        flat_ = {};
+        if (flat_.data() != nullptr) flat_ = {};
         tree_.reset();
     }
 
@@ -234,77 +246,6 @@ private:
     const chunk& chunk_at(const place& p) const { return tree_->twigs[p.twig].chunks[p.chunk]; }
     chunk& chunk_at(const place& p) { return tree_->twigs[p.twig].chunks[p.chunk]; }
 
-    /// Which of n parts, whose heads are `step` apart, is responsible for a key.
-    static std::size_t part_of(const head* firsts, std::size_t n, const sought& key,
-                               std::size_t step = 1) {
-        return partition_place<indexed>(
-            n - 1, [&](std::size_t i) { return !firsts[(i + 1) * step].is_above(key); });
-    }
-    /// The first chunk of the group that is responsible for a key. Precondition: a tree.
-    place group_of(const sought& key) const {
-        const std::size_t t = part_of(tree_->firsts.data(), tree_->firsts.size(), key);
-        if constexpr (group >= TwigRoom) return {t, 0, 0};
-        const heads& all = tree_->twigs[t].firsts;
-        for (std::size_t i = group; i < all.size(); i += group) __builtin_prefetch(&all[i]);
-        const std::size_t c = group * part_of(all.data(), (all.size() - 1) / group + 1, key, group);
-        prefetch_group(all, c);
-        return {t, c, 0};
-    }
-    [[gnu::always_inline]] static void prefetch_group(const auto& all, std::size_t first) {
-        for (std::size_t i = 0; i < group; ++i)
-            __builtin_prefetch(&all[(std::min)(first + i, all.size() - 1)]);
-    }
-    place chunk_in(place p, const sought& key) const {
-        const heads& all = tree_->twigs[p.twig].firsts;
-        p.chunk += part_of(&all[p.chunk], (std::min)(group, all.size() - p.chunk), key);
-        return p;
-    }
-    place place_in(place p, const K& key, [[maybe_unused]] const slot* guess = nullptr) const {
-        const auto* const first = first_of(p.twig, p.chunk);
-        const std::size_t n = size_of(p.twig, p.chunk);
-        if constexpr (indexed) {
-            if (tree_ && guess == nullptr) guess = chunk_at(p).guess(key);
-            if (guess != nullptr) prefetch_payload(**guess);
-            if (guess != nullptr && key_equal((**guess).first, key))
-                return {p.twig, p.chunk, static_cast<std::size_t>(guess - first)};
-        }
-        if constexpr (std::is_same_v<K, std::string>)
-            if (indexed || tree_) return {p.twig, p.chunk, place_of_string(first, n, key)};
-        if (tree_) prefetch_slots(first, n);
-        p.index = partition_place(n, [&](std::size_t i) { return (*first[i]).first < key; });
-        return p;
-    }
-    place place_of(const K& key) const {
-        if (!tree_) return place_in({}, key);
-        const sought wanted(key);
-        const place p = group_of(wanted);
-        if (indexed && is_large()) prefetch_group(tree_->twigs[p.twig].chunks, p.chunk);
-        return place_in(chunk_in(p, wanted), key);
-    }
-    /// Finds the chunks for the next keys, and returns size(). Each loop prefetches what the next
-    /// one reads: heads, chunks, entries, and what those point to.
-    [[gnu::noinline]] std::size_t fetch_batch(const_iterator rest, batch& all) const {
-        std::size_t n = 0;
-        for (; n < all.size() && rest != end(); ++rest)
-            all[n++] = {&*rest, group_of(sought(rest->first)), nullptr};
-        for (auto* each = all.data(); each != all.data() + n; ++each) {
-            each->at = chunk_in(each->at, sought(each->entry->first));
-            containers::prefetch_ends(&chunk_at(each->at));
-        }
-        for (auto* each = all.data(); each != all.data() + n; ++each) {
-            const chunk& in = chunk_at(each->at);
-            if constexpr (indexed) each->guess = in.guess(each->entry->first);
-            each->guess != nullptr ? containers::prefetch_ends(&**each->guess)
-                                   : prefetch_slots(in.data(), in.size());
-        }
-        for (auto* each = all.data(); each != all.data() + n; ++each)
-            if (each->guess != nullptr) prefetch_payload(**each->guess);
-        return size();
-    }
-    template <class Cursor>
-    Cursor found(Cursor at, const K& key) const {
-        return at != Cursor{} && key_less(key, at->first) ? Cursor{} : at;
-    }
     place behind_all() const {
         place p{};
         if (tree_) {
@@ -330,7 +271,18 @@ private:
         return p;
     }
 
-    iterator insert_flat(std::size_t index, slot&& made) {
+    /// Returns where the entry then is, which a split changes.
+    place insert_at(place at, slot&& made) {
+        if (!tree_) return insert_flat(at.index, std::move(made));
+        if (chunk_at(at).size() == ChunkRoom) split(at, (*made).first);
+        auto& here = chunk_at(at);
+        if (here.size() == here.capacity()) here.reserve(room_for(here.size(), (*made).first));
+        if constexpr (indexed) here.index_new(at.index, (*made).first);
+        here.insert_reserved(at.index, std::move(made));
+        ++tree_->size;
+        return at;
+    }
+    place insert_flat(std::size_t index, slot&& made) {
         if (empty()) {
             lone_.emplace(std::move(made));
         } else {
@@ -342,7 +294,18 @@ private:
             make_room(flat_);
             flat_.insert_reserved(index, std::move(made));
         }
-        return {*this, place{0, 0, index}};
+        return {0, 0, index};
+    }
+    void erase_at(const place& at) noexcept {
+        if (size() == 1) return clear();
+        if (!tree_) {
+            flat_.erase(flat_.begin() + at.index);
+            return;
+        }
+        auto& here = chunk_at(at);
+        here.erase(here.begin() + at.index);
+        --tree_->size;
+        if (here.size() <= ChunkRoom / 4) tend(at.twig, at.chunk);
     }
 
     static containers::aside<tree> tree_of(containers::column<chunk>& chunks) {

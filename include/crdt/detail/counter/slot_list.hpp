@@ -47,10 +47,10 @@ public:
     [[gnu::always_inline]] ~slot_list() {}
 
     count_type get(const key_type& key) const {
-        if (paged()) [[unlikely]]
-            return get_of_many(key);
-        const auto at = find(key);
-        return at != slots_.size() && keys()[at] == key ? counts()[at] : count_type{};
+        if (!slots_.inside()) return get_outside(key);
+        for (std::size_t at = 0; at < slots_.size(); ++at)
+            if (keys()[at] == key) return counts()[at];
+        return {};
     }
 
     /// The count under `key`, to be raised; null if there is none. `place` is where the key was
@@ -294,7 +294,11 @@ private:
         return {place / (pages::room + 1), place % (pages::room + 1)};
     }
     // Out of the way of what small states do all the time.
-    [[gnu::noinline]] count_type get_of_many(const key_type& key) const {
+    [[gnu::noinline]] count_type get_outside(const key_type& key) const {
+        if (!paged()) {
+            const auto at = find(key);
+            return at != slots_.size() && keys()[at] == key ? counts()[at] : count_type{};
+        }
         const auto at = many()->find(key);
         return many()->holds(at) && many()->key(at) == key ? many()->value(at) : count_type{};
     }

@@ -54,6 +54,7 @@ public:
     }
     [[gnu::always_inline]] ~slot_storage() { release(); }
 
+    bool inside() const { return room_ == inline_slots; }
     bool paged() const { return room_ == 0; }
     /// Precondition: paged().
     pages* many() { return at_.many; }
@@ -106,8 +107,6 @@ private:
         columns block;
         pages* many;
     };
-
-    bool inside() const { return room_ == inline_slots; }
 
     void take(slot_storage& other) noexcept {
         size_ = std::exchange(other.size_, 0);
