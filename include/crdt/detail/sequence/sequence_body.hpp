@@ -77,9 +77,13 @@ public:
         insert(first, added, n);
         leaves_.settle();
     }
-    /// The same behind all that was appended so far. finish() must follow the last one.
+    /// The two halves of that, for a body that is being read, and is destroyed if memory runs out.
+    /// The dots may come in any order, and are fastest in their own. The elements go behind all
+    /// that were appended so far, and finish() must follow the last one.
+    void note_dots(const sequence_place& first, std::size_t n) { dots_.add(first, n); }
     void append(const sequence_place& first, piece added, std::size_t n) {
-        insert(first, added, n);
+        std::size_t done = 0;
+        fill(first, added, n, done);
     }
     void finish() noexcept { leaves_.settle(); }
 
@@ -268,21 +272,25 @@ private:
         dots_.add(first, n);
         std::size_t done = 0;
         try {
-            while (done != n) {
-                const bool all = added.size() <= Items::room / 2;
-                const auto some = all ? n - done : (std::min)(n - done, Items::room / 8);
-                const auto units = all ? added.size() : Items::units(added, some);
-                leaves_.insert(hint_, {first.in, first.index + static_cast<std::int64_t>(done)},
-                               Items::part(added, 0, units), static_cast<std::uint32_t>(some));
-                added = Items::part(added, units, added.size() - units);
-                done += some;
-            }
+            fill(first, added, n, done);
         } catch (...) {
             leaves_.settle();
             hint({});
             take_out(first, done);
             dots_.remove(first, n);
             throw;
+        }
+    }
+    /// Puts the elements into the leaves, and counts them in `done`.
+    void fill(const sequence_place& first, piece added, std::size_t n, std::size_t& done) {
+        while (done != n) {
+            const bool all = added.size() <= Items::room / 2;
+            const auto some = all ? n - done : (std::min)(n - done, Items::room / 8);
+            const auto units = all ? added.size() : Items::units(added, some);
+            leaves_.insert(hint_, {first.in, first.index + static_cast<std::int64_t>(done)},
+                           Items::part(added, 0, units), static_cast<std::uint32_t>(some));
+            added = Items::part(added, units, added.size() - units);
+            done += some;
         }
     }
 

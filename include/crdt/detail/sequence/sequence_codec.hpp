@@ -2,6 +2,7 @@
 #pragma once
 
 #include "../../causal_context.hpp"
+#include "../container/sorted_items.hpp"
 #include "sequence_path.hpp"
 #include "sequence_store.hpp"
 
@@ -192,11 +193,17 @@ public:
         typename Items::column kept;
         piece rest = Items::read(r, total, kept);
         const bool is_plain = rest.size() == total;
-        for (const auto& each : runs) {
-            if (!r.ok()) break;
-            const auto units = is_plain ? each.count : Items::units(rest, each.count);
-            into.append(each.first, Items::part(rest, 0, units), each.count, runs.size() == 1);
-            rest = Items::part(rest, units, rest.size() - units);
+        if (!r.ok()) return;
+        try {
+            if (runs.size() > 1) note_dots(runs, into.grown());
+            for (const auto& each : runs) {
+                const auto units = is_plain ? each.count : Items::units(rest, each.count);
+                into.append(each.first, Items::part(rest, 0, units), each.count, runs.size() == 1);
+                rest = Items::part(rest, units, rest.size() - units);
+            }
+        } catch (...) {
+            into = {};
+            throw;
         }
         if (!into.finish()) r.fail(wire::errc::bad_value);
         if (!r.ok()) into = {};
@@ -343,6 +350,17 @@ private:
     }
 
     using all_runs = boost::container::small_vector<run, 2>;
+
+    /// Nearly in the order of the dots: few runs then need a search, or go between two others.
+    static void note_dots(const all_runs& runs, typename store::body& into) {
+        constexpr std::uint64_t owner_bits = ~std::uint64_t{0} << 40U;
+        containers::column<ranked_item<run>> all;
+        all.reserve(runs.size());
+        for (const run& each : runs)
+            all.push_back({&each, (each.first.owner().value & owner_bits) ^ each.first.counter()});
+        if (all.size() >= 64) sort_by_rank(all);
+        for (const auto& each : all) into.note_dots(each.item->first, each.item->count);
+    }
 
     static void read_runs(wire::reader& r, const bunch_block& bunches, const causal_context& seen,
                           all_runs& runs) {

@@ -91,7 +91,7 @@ public:
     }
 
     /// The same for the only run, or behind all that was appended so far, with a bunch that no
-    /// other equals; finish() must follow.
+    /// other equals and dots that the body has noted; finish() must follow.
     void append(const sequence_place& first, piece added, std::size_t n, bool only) {
         if (only) return put_run(first, added, n);
         grown().append(first, added, n);
