@@ -27,7 +27,8 @@ set(units planted elements plain searches jobs sync)
 set(files_of_planted "^crdt/.*/planted_")
 set(files_of_elements "^crdt/.*/(element_types|mixed_programs)")
 string(CONCAT files_of_plain "^crdt/(counters/|sequences/"
-  "|.*/(exceptions|ordered_chunks|scattered)_test" # only one unit may include scarce_memory.hpp
+  # only one unit may include scarce_memory.hpp
+  "|.*/(allocations|exceptions|ordered_chunks|scattered)_test"
   "|.*_(counters|logs|registers?|sequences|text|text_model|non_causal)_test)")
 set(files_of_searches "/exhaustive|^merkle/(random_sessions|reconciler)")
 set(files_of_jobs "^stream/(live|worker)/")

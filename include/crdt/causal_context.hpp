@@ -375,7 +375,7 @@ private:
         return grew;
     }
 
-    static void write(wire::writer& w, std::span<const interval> all) {
+    [[gnu::flatten]] static void write(wire::writer& w, std::span<const interval> all) {
         std::size_t replicas = 0;
         for (std::size_t i = 0; i < all.size(); ++i)
             replicas += i == 0 || all[i].replica != all[i - 1].replica;

@@ -3,11 +3,11 @@
 
 #include "detail/compiler.hpp"
 
-#include "detail/causal/address_numbers.hpp"
 #include "detail/causal/dot_columns.hpp"
 #include "detail/causal/dot_set.hpp"
 #include "detail/causal/dot_view.hpp"
 #include "detail/causal/key_hints.hpp"
+#include "detail/causal/keyed_columns.hpp"
 #include "detail/container/ordered_chunks.hpp"
 #include "detail/container/payload_column.hpp"
 #include "detail/value/steady.hpp"
@@ -25,6 +25,11 @@
 #include <vector>
 
 namespace joinery::crdt {
+
+namespace detail {
+struct differing_dots;
+struct store_shortcuts;
+} // namespace detail
 
 /// What a store of live dots brings, so that one causal join serves all: dot_set, dot_fun, dot_map.
 /// put and replace throw with the store as it was, drop does not throw.
@@ -106,6 +111,8 @@ public:
     friend bool operator==(const dot_fun&, const dot_fun&) = default;
 
 private:
+    friend detail::store_shortcuts;
+
     detail::steady<std::map<dot, P>> payloads_;
 };
 
@@ -142,29 +149,16 @@ public:
     /// The keys and stores in order, each with `first` and `second`.
     const auto& entries() const { return stores_; }
     const S* below(const K& key) const {
-        if (const place hinted = hints_.find(key)) return &hinted->second;
-        const auto found = stores_.find(key);
-        return found == stores_.end() ? nullptr : &found->second;
+        const node* const found = entry_of(key);
+        return found == nullptr ? nullptr : &found->second;
     }
     bool holds(const dot& d) const { return index_.contains(d); }
     std::optional<view> at(const dot& d) const {
-        const auto found = index_.find(d);
-        return found == index_.end() ? std::nullopt : std::optional(view_of(*found));
+        const auto* const found = index_.entry_of(d);
+        return found == nullptr ? std::nullopt : std::optional(view_of(*found));
     }
     /// Precondition: d is not held.
-    void put(const dot& d, const view& v) {
-        const auto [here, fresh] = make(*v.key);
-        bool indexed = false;
-        try {
-            index_.insert(index_.lower_bound(d), {d, here});
-            indexed = true;
-            here->second.put(d, v.below);
-        } catch (...) { // memory ran out: as if nothing had been put
-            if (indexed) index_.erase(index_.find(d));
-            if (fresh) drop(here);
-            throw;
-        }
-    }
+    void put(const dot& d, const view& v) { put_at(index_.seek(d), d, v); }
     /// Precondition: d is held. It moves to what `v` names; if memory runs out, it stays.
     void replace(const dot& d, const view& v) {
         const auto slot = index_.find(d);
@@ -183,13 +177,7 @@ public:
         if (from->second.dot_count() == 0) drop(from);
     }
     /// Precondition: d is held.
-    void drop(const dot& d) {
-        const auto found = index_.find(d);
-        const auto here = found->second;
-        index_.erase(found);
-        here->second.drop(d);
-        if (here->second.dot_count() == 0) drop(here);
-    }
+    void drop(const dot& d) { drop_at(index_.seek(d)); }
 
     template <class F>
     void for_each(F f) const {
@@ -205,13 +193,13 @@ public:
             store.for_each_leaf([&](const auto& below) { f(view{&key, below}); });
     }
     bool has_leaf(const view& v) const {
-        const auto found = stores_.find(*v.key);
-        return found != stores_.end() && found->second.has_leaf(v.below);
+        const S* const found = below(*v.key);
+        return found != nullptr && found->has_leaf(v.below);
     }
     template <class F>
     void for_leaf(const view& v, F f) const {
-        const auto found = stores_.find(*v.key);
-        if (found == stores_.end()) return;
+        const node* const found = entry_of(*v.key);
+        if (found == nullptr) return;
         found->second.for_leaf(v.below, [&](const dot& d, const auto& below) {
             f(d, view{&found->first, below});
         });
@@ -225,7 +213,7 @@ public:
         const auto [here, fresh] = make(key);
         from = here;
         try {
-            index_.insert(index_.lower_bound(added), {added, here});
+            index_.insert(index_.seek(added), {added, here});
         } catch (...) {
             if (fresh) drop(here);
             throw;
@@ -242,7 +230,7 @@ public:
         if (grew)
             seen.add(added);
         else
-            index_.erase(index_.find(added));
+            index_.erase(index_.seek(added));
         bool others = false;
         std::size_t fresh = 0;
         store.for_each_in(changed, [&](const dot& d, const auto&) {
@@ -254,7 +242,7 @@ public:
                 others = others || found == index_.end() || found->second != here;
         });
         const std::size_t gone = before + (grew ? 1 : 0) + fresh - store.dot_count();
-        if (others || (gone != 0 && drop_gone(here, store, changed) != gone) ||
+        if (others || (gone != 0 && !drop_gone(here, store, changed, gone)) ||
             (fresh != 0 && !add_new(here, store, changed, seen)))
             return replace(here, std::move(store), changed, seen);
         hold(here, std::move(store));
@@ -272,73 +260,16 @@ public:
         settle(&*stores_.find(key), std::move(store), before, changed, seen, added);
     }
 
-    /// Keys are a column where mostly one dot is below each, a sorted table with the index of each
-    /// dot's key elsewhere.
-    struct columns {
-        void read(wire::reader& r, std::size_t n) {
-            if constexpr (bare)
-                keys.read(r, n);
-            else
-                read_table(r, n);
-            if (r.ok()) below.read(r, n);
-        }
-        view at(std::size_t i) const {
-            if constexpr (bare)
-                return {&keys[i], below.at(i)};
-            else
-                return {&keys[of_dot[i]], below.at(i)};
-        }
-
-        void read_table(wire::reader& r, std::size_t n) {
-            const auto size = r.count();
-            if (size > n) r.fail(wire::errc::non_canonical);
-            if (r.ok()) keys.read(r, size);
-            const wire::detail::wire_less<K> before;
-            for (std::size_t i = 1; i < keys.size(); ++i)
-                if (!before(keys[i - 1], keys[i]) && !r.sorts()) r.fail(wire::errc::non_canonical);
-            if (n > r.left()) return r.fail(wire::errc::truncated);
-            std::vector<char> used(keys.size());
-            of_dot.reserve(n);
-            for (std::size_t i = 0; i < n; ++i) {
-                const auto which = r.varint();
-                if (which >= keys.size()) return r.fail(wire::errc::bad_value);
-                of_dot.push_back(static_cast<std::size_t>(which));
-                if (used[of_dot.back()] != 0) keys.charge_shared(r, of_dot.back());
-                used[of_dot.back()] = 1;
-            }
-            if (std::find(used.begin(), used.end(), 0) != used.end())
-                r.fail(wire::errc::non_canonical);
-        }
-
-        detail::payload_column<K> keys;
-        std::vector<std::size_t> of_dot;
-        typename S::columns below;
-    };
+    using columns = detail::keyed_columns<K, S, bare>;
     static void write_columns(wire::writer& w, std::span<const view> views) {
-        if constexpr (bare)
-            detail::payload_column<K>::write(w, views, [](const view& v) { return v.key; });
-        else
-            write_table(w, views);
-        write_below(w, views);
+        columns::write(w, views);
     }
     /// The same for all views of this store, whose keys need no sorting.
     void write_all(wire::writer& w, std::span<const view> views) const {
-        if constexpr (bare) {
-            write_columns(w, views);
-        } else {
-            detail::address_numbers numbers(stores_.size());
-            std::vector<const K*> keys;
-            keys.reserve(stores_.size());
-            wire::detail::in_wire_order<K>(
-                stores_, [](const auto& entry) -> const K& { return entry.first; },
-                [&](const auto& entry) {
-                    keys.push_back(&entry.first);
-                    numbers.add(&entry.first);
-                });
-            write_keys(w, keys);
-            for (const auto& v : views) w.varint(numbers[v.key]);
-            write_below(w, views);
-        }
+        if constexpr (bare)
+            columns::write(w, views);
+        else
+            columns::write_all(w, stores_, views);
     }
     static std::size_t view_bytes(const view& v) {
         return detail::column_bytes(*v.key) + (bare ? 0 : table_bytes) + S::view_bytes(v.below);
@@ -347,6 +278,9 @@ public:
     friend bool operator==(const dot_map& a, const dot_map& b) { return a.stores_ == b.stores_; }
 
 private:
+    friend detail::differing_dots;
+    friend detail::store_shortcuts;
+
     using node = detail::map_entry<K, S>;
     /// Behind pointers, so that an entry keeps its place; looking for a key, few of them are met.
     using store_map = detail::ordered_chunks<K, S, detail::boxed<node>, 16>;
@@ -358,19 +292,43 @@ private:
         return {&item.second->first, *item.second->second.at(item.first)};
     }
 
+    const node* entry_of(const K& key) const {
+        const place hinted = hints_.find(key);
+        return hinted != nullptr ? hinted : stores_.entry_of(key);
+    }
     /// The entry of a key, and whether it is new.
     std::pair<place, bool> make(const K& key) {
         if (const place hinted = hints_.find(key)) return {hinted, false};
         hints_.follow(stores_);
-        auto at = stores_.lower_bound(key);
-        const bool fresh = at == stores_.end() || key < at->first;
-        if (fresh) at = stores_.insert(at, {key, S{}});
-        hints_.note(&*at);
-        return {&*at, fresh};
+        const auto at = stores_.seek(key);
+        const bool fresh = at.entry == nullptr;
+        const place here = fresh ? &stores_.insert(at, {key, S{}}) : at.entry;
+        hints_.note(here);
+        return {here, fresh};
+    }
+    /// put() and drop() where the index was searched for the dot.
+    void put_at(const typename index_map::spot& absent, const dot& d, const view& v) {
+        const auto [here, fresh] = make(*v.key);
+        bool indexed = false;
+        try {
+            index_.insert(absent, {d, here});
+            indexed = true;
+            here->second.put(d, v.below);
+        } catch (...) { // memory ran out: as if nothing had been put
+            if (indexed) index_.erase(index_.seek(d));
+            if (fresh) drop(here);
+            throw;
+        }
+    }
+    void drop_at(const typename index_map::spot& found) {
+        const auto [d, here] = *found.entry;
+        index_.erase(found);
+        here->second.drop(d);
+        if (here->second.dot_count() == 0) drop(here);
     }
     void drop(place here) {
         hints_.forget(here);
-        stores_.erase(stores_.find(here->first));
+        stores_.erase(stores_.seek(here->first));
     }
 
     void copy_index(const dot_map& other) {
@@ -382,9 +340,9 @@ private:
         hints_.follow(stores_);
     }
 
-    /// Forgets the dots of a context that are below an entry no more; how many.
-    std::size_t drop_gone(place here, const S& store, const causal_context& changed) {
-        std::size_t gone = 0;
+    /// Forgets the dots of a context that are below an entry no more. False if it has fewer
+    /// than `gone` of them.
+    bool drop_gone(place here, const S& store, const causal_context& changed, std::size_t gone) {
         for (const auto& i : changed.intervals())
             for (auto at = index_.lower_bound(dot{i.replica, i.first});
                  at != index_.end() && at->first.replica == i.replica &&
@@ -395,10 +353,10 @@ private:
                     continue;
                 }
                 index_.erase(at);
-                ++gone;
+                if (--gone == 0) return true;
                 at = index_.lower_bound(d);
             }
-        return gone;
+        return false;
     }
     /// Notes the new dots of a store in the index. False, and none is noted, if memory runs out.
     bool add_new(place here, const S& store, const causal_context& changed, causal_context& seen) {
@@ -467,29 +425,6 @@ private:
     void hold(place here, S&& store) {
         here->second = std::move(store);
         if (here->second.dot_count() == 0) drop(here);
-    }
-
-    static void write_keys(wire::writer& w, const std::vector<const K*>& keys) {
-        w.varint(keys.size());
-        detail::payload_column<K>::write(w, std::span<const K* const>(keys),
-                                         [](const K* key) { return key; });
-    }
-    static void write_below(wire::writer& w, std::span<const view> views) {
-        std::vector<typename S::view> below;
-        below.reserve(views.size());
-        for (const auto& v : views) below.push_back(v.below);
-        S::write_columns(w, below);
-    }
-    static void write_table(wire::writer& w, std::span<const view> views) {
-        std::map<K, std::size_t, wire::detail::wire_less<K>> table;
-        for (const auto& v : views) table.emplace(*v.key, 0);
-        std::vector<const K*> keys;
-        for (auto& [key, index] : table) {
-            index = keys.size();
-            keys.push_back(&key);
-        }
-        write_keys(w, keys);
-        for (const auto& v : views) w.varint(table.find(*v.key)->second);
     }
 
     store_map stores_;

@@ -104,7 +104,7 @@ public:
         const bool was_copied =
             value.context().tally() == dots_seen && access::live(value).dot_count() == before;
         settle();
-        or_map delta = lift(key, change);
+        or_map delta = lift_moved(key, change);
         if (was_copied) this->merge(delta);
         return delta;
     }
@@ -124,11 +124,7 @@ public:
         access::live(change).for_each([&](const dot& d, const auto& v) {
             core::live(delta).put(d, {&key, v});
         });
-        if (const auto& gone = access::cancelled(change)) {
-            typename core::store names;
-            gone->for_each([&](const dot& d, const auto& v) { names.put(d, {&key, v}); });
-            access::cancelled(delta) = std::move(names);
-        }
+        lift_cancelled(key, change, delta);
         return delta;
     }
 
@@ -149,6 +145,26 @@ public:
     }
     /// The first entry whose key is not below `key`.
     auto lower_bound(const K& key) const { return this->live().lower_bound(key); }
+
+private:
+    /// lift() without a copy of the change, which can then only be destroyed.
+    static or_map lift_moved(const K& key, C& change) {
+        or_map delta;
+        core::claims(delta) = change.context();
+        detail::store_shortcuts::adopt(core::live(delta), key, access::live(change));
+        lift_cancelled(key, change, delta);
+        return delta;
+    }
+    static void lift_cancelled(const K& key, const C& change, or_map& delta) {
+        const auto& gone = access::cancelled(change);
+        if (!gone.is_known()) return;
+        auto& names = access::cancelled(delta);
+        names.begin();
+        if (gone.dots() == nullptr) return;
+        gone.dots()->for_each([&](const dot& d, const auto& v) {
+            names.store().put(d, {&key, v});
+        });
+    }
 };
 
 } // namespace joinery::crdt

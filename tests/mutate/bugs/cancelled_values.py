@@ -3,7 +3,7 @@
 
 from subject import Edit, UnitTests
 
-CAUSAL, STATE = "crdt/detail/causal/causal", "gossip/detail/state/indexed_state"
+CAUSAL, STATE = "crdt/detail/causal/join_by_dot", "gossip/detail/state/indexed_state"
 
 BUGS: dict[str, list[Edit]] = {
     "merge_revives": [(CAUSAL, "if (context_.contains(d)) return false;", "if (!BUG) @")],

@@ -1,13 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../../containers/aside.hpp"
 #include "../../../containers/column.hpp"
 #include "../../../containers/search_tree.hpp"
 #include "../../dot_store.hpp"
+#include "cancelled_views.hpp"
 #include "dot_balance.hpp"
 #include "entry_versions.hpp"
+#include "join_by_dot.hpp"
 #include "moved_dots.hpp"
+#include "store_shortcuts.hpp"
 
 #include <algorithm>
 #include <cstddef>
@@ -41,33 +43,34 @@ public:
     bool merge(const Self& other, report* found = nullptr) {
         const causal& theirs = other;
         if (&theirs == this) return false;
-        cancelled_.reset();
+        cancelled_.forget();
         return whole_or_not(theirs.store_, [&] {
             if constexpr (joins_itself)
                 return join_whole(theirs.store_, theirs.context_, found);
             else
-                return join_each(theirs, found);
+                return join_by_dot<Store>(store_, context_, found)(theirs.store_, theirs.context_);
         });
     }
     /// See crdt::extend.
     void extend_delta(const Self& next) {
         const causal& theirs = next;
-        const bool known = (cancelled_ || !removes()) && (theirs.cancelled_ || !theirs.removes());
-        containers::aside<Store> names = std::move(cancelled_);
+        const bool known = (cancelled_.is_known() || !removes()) &&
+                           (theirs.cancelled_.is_known() || !theirs.removes());
+        cancelled_views<Store> names = std::move(cancelled_);
         merge(next);
         if (!known) return;
-        if (!names)
+        if (!names.is_known())
             names = theirs.cancelled_;
-        else if (theirs.cancelled_)
-            theirs.cancelled_->for_each([&](const dot& d, const view& v) {
-                if (!names->holds(d)) names->put(d, v);
+        else if (const Store* const more = theirs.cancelled_.dots())
+            more->for_each([&](const dot& d, const view& v) {
+                store_shortcuts::put_if_absent(names.store(), d, v);
             });
         cancelled_ = std::move(names);
     }
     /// merge() of a store and its context. Released, but no longer used by the library.
     template <class Packed>
     bool merge_packed(const Packed& theirs, report* found) {
-        cancelled_.reset();
+        cancelled_.forget();
         return whole_or_not(theirs.elements,
                             [&] { return join_whole(theirs.elements, theirs.context, found); });
     }
@@ -141,9 +144,9 @@ public:
     bool cancelled(const Self& delta, entry_id path, F& f) const {
         const causal& change = delta;
         if (!change.removes()) return true;
-        if (!change.cancelled_) return false;
-        change.cancelled_->for_each_leaf([&](const view& v) { give(path, v, f); });
-        return true;
+        if (const Store* const gone = change.cancelled_.dots())
+            gone->for_each_leaf([&](const view& v) { give(path, v, f); });
+        return change.cancelled_.is_known();
     }
     template <class F>
     void changes(const Self& delta, entry_id path, F& f) const {
@@ -256,16 +259,19 @@ public:
             write_by_dot(w);
     }
     void read(wire::reader& r) {
-        context_ = {};
-        store_ = {};
-        cancelled_.reset();
-        causal_context seen;
-        seen.read(r);
-        if constexpr (joins_itself)
-            store_.read(r, seen);
-        else
-            read_by_dot(r, seen);
-        if (r.ok()) context_ = std::move(seen);
+        if (store_.dot_count() != 0) store_ = {};
+        cancelled_.forget();
+        try {
+            context_.read(r);
+            if constexpr (joins_itself)
+                store_.read(r, context_);
+            else
+                read_by_dot(r, context_);
+        } catch (...) { // a context without its values would remove them
+            context_ = {};
+            throw;
+        }
+        if (!r.ok()) context_ = {};
     }
 
     friend bool operator==(const Self& a, const Self& b) {
@@ -304,15 +310,15 @@ protected:
     }
     void apply_own(Self& delta) {
         causal& change = delta;
-        containers::aside<Store> names;
+        cancelled_views<Store> names;
         if (const auto dots = change.context_.size();
             dots != change.store_.dot_count() && dots <= most_named) {
-            names.emplace();
+            names.begin();
             // So few are looked for one by one.
             for (const auto& i : change.context_.intervals())
                 for (dot d{i.replica, i.first}; d.counter <= i.last; ++d.counter)
                     if (const auto mine = store_.at(d); mine && !change.store_.has_leaf(*mine))
-                        names->put(d, *mine);
+                        names.store().put(d, *mine);
         }
         merge(delta);
         change.cancelled_ = std::move(names);
@@ -359,17 +365,6 @@ private:
         store_.forget(received);
         return received.changed || !received.gone.empty() || context_grew;
     }
-    bool join_each(const causal& theirs, report* found) {
-        bool grew = false;
-        theirs.store_.for_each([&](const dot& d, const view& v) { grew |= receive(d, v, found); });
-        std::vector<dot> cancelled;
-        store_.for_each_in(theirs.context_, [&](const dot& d, const view&) {
-            if (!theirs.store_.holds(d)) cancelled.push_back(d);
-        });
-        const bool context_grew = context_.merge(theirs.context_);
-        for (const auto& d : cancelled) store_.drop(d);
-        return grew || !cancelled.empty() || context_grew;
-    }
 
     Self difference_by_dot(const causal& theirs) const {
         Self delta = delta_since(theirs.context_);
@@ -384,6 +379,11 @@ private:
         return delta;
     }
     void write_by_dot(wire::writer& w) const {
+        if (store_.dot_count() == 1) // the usual delta, without an allocation
+            return store_.for_each([&](const dot& d, const view& v) {
+                dot_columns::write(w, {&d, 1}, bitmaps);
+                Store::write_columns(w, {&v, 1});
+            });
         std::vector<dot> dots;
         std::vector<view> views;
         dots.reserve(store_.dot_count());
@@ -402,22 +402,7 @@ private:
         const auto dots = dot_columns::read(r, seen, bitmaps);
         typename Store::columns columns;
         if (r.take_memory(dots.size(), Store::dot_memory) && r.ok()) columns.read(r, dots.size());
-        if (!r.ok()) return;
-        for (std::size_t i = 0; i < dots.size(); ++i) store_.put(dots[i], columns.at(i));
-    }
-
-    bool receive(const dot& d, const view& v, report* found) {
-        const auto mine = store_.at(d);
-        if (!mine) {
-            if (context_.contains(d)) return false;
-            store_.put(d, v);
-            return true;
-        }
-        const auto order = compare_views(*mine, v);
-        if (order != 0 && found != nullptr) found->double_spent.push_back(d);
-        if (order >= 0) return false;
-        store_.replace(d, v);
-        return true;
+        if (r.ok()) store_shortcuts::load(store_, {dots.data(), dots.size()}, columns);
     }
 
     Self cut(entry_id path, const id_set& ids, bool payloads) const {
@@ -464,9 +449,7 @@ private:
 
     Store store_;
     causal_context context_;
-    /// Of a mutator's own delta: what it took away from entries that it does not write. It is no
-    /// part of the value, and anything may forget it.
-    containers::aside<Store> cancelled_;
+    cancelled_views<Store> cancelled_;
 };
 
 /// How or_map takes values apart into store and context and puts them together.

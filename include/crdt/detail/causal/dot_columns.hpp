@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../../containers/column.hpp"
 #include "../../../wire/codec.hpp"
 #include "../../causal_context.hpp"
+#include "../container/small_column.hpp"
 
 #include <algorithm>
 #include <array>
@@ -11,7 +11,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <span>
-#include <vector>
 
 namespace joinery::crdt::detail {
 
@@ -20,24 +19,25 @@ namespace joinery::crdt::detail {
 /// from its dots alone. Dots without payload bytes are all lists: a bit must not become a dot.
 class dot_columns {
 public:
+    using dot_list = small_column<dot, 1>;
+
     static void write(wire::writer& w, std::span<const dot> dots, bool bitmaps) {
         std::size_t replicas = 0;
         for (std::size_t i = 0; i < dots.size(); ++i)
             replicas += i == 0 || dots[i].replica != dots[i - 1].replica;
         w.varint(replicas);
-        containers::column<std::uint64_t> counters;
         for (auto at = dots.begin(); at != dots.end();) {
             const auto id = at->replica;
-            counters.clear();
-            for (; at != dots.end() && at->replica == id; ++at) counters.push_back(at->counter);
+            const auto first = at;
+            while (at != dots.end() && at->replica == id) ++at;
             w.fixed64(id.value);
-            write_chunks(w, counters, bitmaps);
+            write_chunks(w, {first, at}, bitmaps);
         }
     }
 
     /// Fails the reader on dots outside `context` and on any form but the canonical one.
-    static std::vector<dot> read(wire::reader& r, const causal_context& context, bool bitmaps) {
-        std::vector<dot> dots;
+    static dot_list read(wire::reader& r, const causal_context& context, bool bitmaps) {
+        dot_list dots;
         const auto replicas = r.count(11, 0);
         for (std::size_t n = 0; n < replicas && r.ok(); ++n) {
             replica_id id;
@@ -56,7 +56,7 @@ private:
     using bitmap = std::array<std::uint64_t, chunk_size / 64>;
 
     /// Both are in order.
-    static bool inside(const std::vector<dot>& dots, const causal_context& context) {
+    static bool inside(const dot_list& dots, const causal_context& context) {
         const auto all = context.intervals();
         auto at = all.begin();
         const auto before = [](const causal_context::interval& i, const dot& d) {
@@ -72,49 +72,47 @@ private:
         return alive < bitmap_from || !bitmaps;
     }
 
-    static void write_chunks(wire::writer& w, const containers::column<std::uint64_t>& counters,
-                             bool bitmaps) {
+    /// Precondition: the dots are of one replica.
+    static void write_chunks(wire::writer& w, std::span<const dot> dots, bool bitmaps) {
         std::size_t chunks = 1;
-        for (std::size_t i = 1; i < counters.size(); ++i)
-            chunks += (counters[i] >> chunk_bits) != (counters[i - 1] >> chunk_bits);
+        for (std::size_t i = 1; i < dots.size(); ++i)
+            chunks += (dots[i].counter >> chunk_bits) != (dots[i - 1].counter >> chunk_bits);
         w.varint(chunks);
         std::uint64_t floor = 0;
-        for (std::size_t i = 0; i < counters.size();) {
-            const auto chunk = counters[i] >> chunk_bits;
+        for (std::size_t i = 0; i < dots.size();) {
+            const auto chunk = dots[i].counter >> chunk_bits;
             std::size_t end = i;
-            while (end < counters.size() && counters[end] >> chunk_bits == chunk) ++end;
+            while (end < dots.size() && dots[end].counter >> chunk_bits == chunk) ++end;
             w.varint(chunk - floor);
             w.varint(end - i);
             if (listed(end - i, bitmaps))
-                write_list(w, counters, i, end);
+                write_list(w, dots.subspan(i, end - i));
             else
-                write_bitmap(w, counters, i, end);
+                write_bitmap(w, dots.subspan(i, end - i));
             floor = chunk + 1;
             i = end;
         }
     }
 
-    static void write_list(wire::writer& w, const containers::column<std::uint64_t>& counters,
-                           std::size_t from, std::size_t end) {
+    static void write_list(wire::writer& w, std::span<const dot> dots) {
         std::uint64_t floor = 0;
-        for (auto i = from; i < end; ++i) {
-            const auto offset = counters[i] % chunk_size;
+        for (const dot& d : dots) {
+            const auto offset = d.counter % chunk_size;
             w.varint(offset - floor);
             floor = offset + 1;
         }
     }
 
-    static void write_bitmap(wire::writer& w, const containers::column<std::uint64_t>& counters,
-                             std::size_t from, std::size_t end) {
+    static void write_bitmap(wire::writer& w, std::span<const dot> dots) {
         bitmap bits{};
-        for (auto i = from; i < end; ++i) {
-            const auto offset = counters[i] % chunk_size;
+        for (const dot& d : dots) {
+            const auto offset = d.counter % chunk_size;
             bits[offset / 64] |= std::uint64_t{1} << (offset % 64);
         }
         for (const auto word : bits) w.fixed64(word);
     }
 
-    static void read_chunks(wire::reader& r, replica_id id, bool bitmaps, std::vector<dot>& keys) {
+    static void read_chunks(wire::reader& r, replica_id id, bool bitmaps, dot_list& keys) {
         const auto chunks = r.count(3, 0);
         if (chunks == 0) r.fail(wire::errc::non_canonical);
         std::uint64_t floor = 0;
@@ -137,7 +135,7 @@ private:
         }
     }
 
-    static void read_list(wire::reader& r, dot base, std::uint64_t alive, std::vector<dot>& keys) {
+    static void read_list(wire::reader& r, dot base, std::uint64_t alive, dot_list& keys) {
         std::uint64_t floor = 0;
         for (std::uint64_t i = 0; i < alive && r.ok(); ++i) {
             const auto skip = r.varint();
@@ -148,8 +146,7 @@ private:
         }
     }
 
-    static void read_bitmap(wire::reader& r, dot base, std::uint64_t alive,
-                            std::vector<dot>& keys) {
+    static void read_bitmap(wire::reader& r, dot base, std::uint64_t alive, dot_list& keys) {
         std::uint64_t seen = 0;
         for (std::size_t word = 0; word < chunk_size / 64; ++word)
             for (auto bits = r.fixed64(); bits != 0; bits &= bits - 1, ++seen)

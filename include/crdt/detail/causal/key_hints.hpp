@@ -39,12 +39,16 @@ public:
         forget_in(all_, entry);
         if (former_) forget_in(former_->places, entry);
     }
+    /// For a map that is about to be filled with so many entries. Precondition: it has none yet.
+    void reserve(std::size_t entries) {
+        if (is_quick && entries >= few) all_ = table(entries * 3 / ways * ways);
+    }
     /// Grows with the map, whose entries keep their addresses. To be called for each new entry:
     /// the hints of a large map move to the new table a few at a time.
     template <class Map>
     void follow(Map& entries) {
         if (former_) return move_some();
-        if (!is_quick || entries.size() < 256 || 2 * entries.size() <= all_.size()) return;
+        if (!is_quick || entries.size() < few || 2 * entries.size() <= all_.size()) return;
         table former = std::exchange(all_, table(ways * entries.size()));
         if (former.size() >= at_once)
             former_ = moving{std::move(former), 0};
@@ -60,6 +64,7 @@ private:
     };
 
     static constexpr std::size_t ways = 4;
+    static constexpr std::size_t few = 256;      ///< a smaller map has no hints
     static constexpr std::size_t at_once = 8192; ///< places; a smaller table is simply made anew
     static constexpr bool is_quick = plain_element<K> || std::same_as<K, std::string>;
 

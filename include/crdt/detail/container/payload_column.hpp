@@ -7,6 +7,7 @@
 
 #include <concepts>
 #include <cstddef>
+#include <optional>
 #include <span>
 #include <type_traits>
 #include <vector>
@@ -18,23 +19,28 @@ template <class P>
 class payload_column {
 public:
     void read(wire::reader& r, std::size_t n) {
+        only_.reset();
         if constexpr (std::same_as<P, bool>)
             for (std::size_t i = 0; i < n && r.ok(); ++i) wire::get(r, items_.emplace_back());
-        else
+        else if (n != 1)
             wire::get_column(r, n, items_);
+        else if (wire::detail::take_column<P>(r, 1))
+            read_one(r);
     }
-    std::size_t size() const { return items_.size(); }
-    const P& operator[](std::size_t i) const { return items_[i]; }
+    std::size_t size() const { return only_ ? 1 : items_.size(); }
+    const P& operator[](std::size_t i) const { return only_ ? *only_ : items_[i]; }
+    P& operator[](std::size_t i) { return only_ ? *only_ : items_[i]; }
     /// For each further dot that refers to a key; see wire::detail::shared_keys.
     void charge_shared(wire::reader& r, std::size_t i) const {
         if (wire::detail::shared_keys::are_charged(r) && r.ok())
-            r.take_memory(column_bytes(items_[i]));
+            r.take_memory(column_bytes((*this)[i]));
     }
 
     /// Writes *of(item) for each item.
     template <class Item, class Of>
     static void write(wire::writer& w, std::span<const Item> items, Of of) {
         if constexpr (wire::detail::column_type<P>) {
+            if (items.size() == 1) return write_one(w, *of(items[0]));
             std::vector<P> column;
             column.reserve(items.size());
             for (const auto& item : items) column.push_back(*of(item));
@@ -43,10 +49,24 @@ public:
             for (const auto& item : items) wire::put(w, *of(item));
         }
     }
+    static void write_one(wire::writer& w, const P& item) {
+        if constexpr (wire::detail::column_type<P>)
+            w.array(std::span<const P>(&item, 1));
+        else
+            wire::put(w, item);
+    }
 
 private:
+    void read_one(wire::reader& r) {
+        if constexpr (wire::detail::column_type<P>)
+            r.array(std::span<P>(&only_.emplace(), 1));
+        else if (r.ok())
+            wire::get(r, only_.emplace(P{}));
+    }
+
     // A vector<bool> has no elements to point at.
     std::conditional_t<std::same_as<P, bool>, containers::column<P>, std::vector<P>> items_;
+    std::optional<P> only_; ///< instead, for the usual delta
 };
 
 } // namespace joinery::crdt::detail

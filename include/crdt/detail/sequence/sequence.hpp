@@ -80,11 +80,11 @@ protected:
         auto& here = core::live(whole).grown();
         const auto gap = here.gap_behind(at);
         auto& gone = causal_access::cancelled(delta);
-        if (n <= most_named) gone.emplace();
+        if (n <= most_named) gone.begin();
         here.for_runs(gap, n, [&](const sequence_place& first, piece all, std::size_t some) {
             const auto [low, high] = sequence_dots::counters(first, some);
             core::claims(delta).add(causal_context::interval{first.owner(), low, high});
-            if (gone) gone->put_run(first, all, some);
+            if (gone.is_known()) gone.store().put_run(first, all, some);
         });
         // In an or_map the context is that of the change, by which the map finds what is gone.
         core::claims(whole).merge(delta.context());

@@ -50,6 +50,7 @@ public:
         const auto number = [](const lone_element<T>& row) {
             return chunk_bits::number_of(row.first.counter);
         };
+        if (rows.size() == 1) return write_one(w, rows[0]);
         std::size_t replicas = 0;
         for (std::size_t i = 0; i < rows.size(); ++i)
             replicas += i == 0 || rows[i].first.replica != rows[i - 1].first.replica;
@@ -111,6 +112,16 @@ private:
     static constexpr std::size_t chunk_memory =
         3 * sizeof(chunk) + 3 * sizeof(chunk_directory::value_type) + wire::detail::block_memory;
 
+    /// The usual delta: one replica, with one chunk, with one dot.
+    static void write_one(wire::writer& w, const lone_element<T>& only) {
+        w.u8(1);
+        w.fixed64(only.first.replica.value);
+        w.u8(1);
+        w.varint(chunk_bits::number_of(only.first.counter));
+        w.u8(1);
+        w.varint(chunk_bits::offset_of(only.first.counter));
+        write_item(w, only.value());
+    }
     static void write_by_dot(wire::writer& w, const body& all) {
         containers::column<dot> dots;
         containers::column<const T*> values;

@@ -219,7 +219,7 @@ public:
     }
     /// Fails the reader on dots outside `seen` and on any form but the canonical one.
     void read(wire::reader& r, const causal_context& seen) {
-        *this = {};
+        if (body_ || !few_.is_new()) *this = {};
         const std::size_t memory = r.memory_left();
         auto chunks = element_codec<T>::read(r, seen, few_);
         std::size_t replicas = 0; // whose first counters are alive

@@ -68,6 +68,8 @@ public:
                             : std::span<const row>(all_);
     }
     std::size_t size() const { return all_.size() + (only_ ? 1 : 0); }
+    /// Whether it is as it was constructed.
+    bool is_new() const { return !only_ && all_.capacity() == 0; }
     const row* find(const dot& d) const {
         for (const row& each : rows())
             if (each.first == d) return &each;

@@ -1,0 +1,137 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../../containers/column.hpp"
+#include "../../../containers/prefetch.hpp"
+#include "../../dot_store.hpp"
+
+#include <cstddef>
+#include <optional>
+#include <span>
+#include <type_traits>
+#include <utility>
+
+namespace joinery::crdt::detail {
+
+template <class K, class S>
+void as_dot_map(const dot_map<K, S>&);
+template <class P>
+void as_dot_fun(const dot_fun<P>&);
+
+template <class Store>
+concept is_dot_map = requires(const Store& store) { detail::as_dot_map(store); };
+template <class Store>
+concept is_dot_fun = requires(const Store& store) { detail::as_dot_fun(store); };
+
+/// What the calls of the concept dot_store could do too, but with further searches or copies.
+struct store_shortcuts {
+    /// put(), unless the dot is held; then false.
+    template <class Store>
+    static bool put_if_absent(Store& store, const dot& d, const typename Store::view& v) {
+        if constexpr (is_dot_map<Store>) {
+            const auto at = store.index_.seek(d);
+            if (at.entry != nullptr) return false;
+            store.put_at(at, d, v);
+        } else {
+            if (store.holds(d)) return false;
+            store.put(d, v);
+        }
+        return true;
+    }
+
+    /// drop(), if the dot is held; else false.
+    template <class Store>
+    static bool drop_if_held(Store& store, const dot& d) {
+        if constexpr (is_dot_map<Store>) {
+            const auto at = store.index_.seek(d);
+            if (at.entry == nullptr) return false;
+            store.drop_at(at);
+        } else {
+            if (!store.holds(d)) return false;
+            store.drop(d);
+        }
+        return true;
+    }
+
+    /// Moves a store under a key of a map that is empty. If memory runs out, the map can only be
+    /// destroyed.
+    template <class K, class S>
+    static void adopt(dot_map<K, S>& map, const K& key, S& below) {
+        if (below.dot_count() == 0) return;
+        auto& entry = map.stores_.start([&] { return map_entry<K, S>{key, std::move(below)}; });
+        entry.second.for_each([&](const dot& d, const auto&) { map.index_.append({d, &entry}); });
+    }
+
+    /// Fills an empty store with ascending dots and their columns, which it may move from. If
+    /// memory runs out, the store is valid.
+    template <class Store>
+    static void load(Store& store, std::span<const dot> dots, typename Store::columns& columns) {
+        if constexpr (is_dot_map<Store>) {
+            if (dots.size() == 1) return load_one(store, dots[0], columns);
+            if constexpr (!Store::bare)
+                if (is_ascending(columns.keys)) return load_table(store, dots, columns);
+        }
+        for (std::size_t i = 0; i < dots.size(); ++i) {
+            if constexpr (is_dot_fun<Store>)
+                store.payloads_.emplace_hint(store.payloads_.end(), dots[i],
+                                             std::move(columns.payloads[i]));
+            else
+                store.put(dots[i], columns.at(i));
+        }
+    }
+
+private:
+    template <class K, class S>
+    static void load_one(dot_map<K, S>& map, const dot& d,
+                         typename dot_map<K, S>::columns& columns) {
+        auto& entry = map.stores_.start([&] {
+            return map_entry<K, S>{std::move(columns.keys[0]), S{}};
+        });
+        try {
+            load(entry.second, {&d, 1}, columns.below);
+        } catch (...) {
+            map.stores_.clear();
+            throw;
+        }
+        map.index_.append({d, &entry});
+    }
+
+    /// The order on the wire is not always that of the map.
+    template <class K>
+    static bool is_ascending(const payload_column<K>& keys) {
+        for (std::size_t i = 1; i < keys.size(); ++i)
+            if (!detail::key_less(keys[i - 1], keys[i])) return false;
+        return true;
+    }
+
+    /// No key is searched for. The entries are allocated in the order of their first dots, as in a
+    /// map that was written to: a merge and an encoding pass through them in that order. Keys and
+    /// payloads are copied, so that what they allocate lies beside their entry.
+    template <class K, class S>
+    static void load_table(dot_map<K, S>& map, std::span<const dot> dots,
+                           typename dot_map<K, S>::columns& columns) {
+        constexpr std::size_t ahead = 8;
+        const auto& key_of = columns.of_dot;
+        dot_map<K, S> loaded;
+        loaded.hints_.reserve(columns.keys.size());
+        containers::column<std::optional<boxed<map_entry<K, S>>>> entries(columns.keys.size());
+        for (std::size_t i = 0; i < dots.size(); ++i) {
+            if (i + 2 * ahead < dots.size()) {
+                __builtin_prefetch(&entries[key_of[i + 2 * ahead]]);
+                __builtin_prefetch(&columns.keys[key_of[i + 2 * ahead]]);
+                prefetch_key(columns.keys[key_of[i + ahead]]);
+            }
+            auto& entry = entries[key_of[i]];
+            if (!entry) {
+                entry.emplace(map_entry<K, S>{columns.keys[key_of[i]], S{}});
+                loaded.hints_.note(&**entry);
+            }
+            (**entry).second.put(dots[i], columns.below.at(i));
+            loaded.index_.append({dots[i], &**entry});
+        }
+        for (auto& entry : entries) loaded.stores_.append_slot(std::move(*entry));
+        map = std::move(loaded);
+    }
+};
+
+} // namespace joinery::crdt::detail

@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: Apache-2.0
+// The usual delta has one entry, and allocates only what that entry owns.
+#include <cstddef>
+#include <cstdint>
+#include <utility>
+#include <vector>
+
+#include <doctest/doctest.h>
+
+#include <crdt/lww_map.hpp>
+#include <crdt/mv_register.hpp>
+#include <crdt/or_map.hpp>
+#include <crdt/text.hpp>
+
+#include "../support/scarce_memory.hpp"
+
+namespace allocations_test {
+
+namespace crdt = joinery::crdt;
+namespace wire = joinery::wire;
+using joinery::testing::allocations_left;
+using joinery::testing::runs_out;
+using joinery::testing::unlimited;
+
+namespace {
+
+using cells = crdt::or_map<std::uint64_t, crdt::mv_register<std::uint64_t>>;
+
+const crdt::replica_id self{1};
+
+template <class F>
+std::size_t allocations_of(F f) {
+    constexpr std::size_t plenty = 1'000'000;
+    allocations_left = plenty;
+    f();
+    return plenty - std::exchange(allocations_left, unlimited);
+}
+
+cells assign(cells& map, std::uint64_t key, std::uint64_t value) {
+    return map.update(self, key, [&](auto& its, auto id) { return its.assign(id, value); });
+}
+
+/// Lets each allocation of a load fail in turn.
+template <class S>
+void check_load(const S& saved) {
+    const auto bytes = wire::encode_nested(saved);
+    for (std::size_t n = 0;; ++n) {
+        INFO(n, " allocations");
+        S loaded;
+        allocations_left = n;
+        const bool is_loaded = wire::decode_nested(bytes, loaded);
+        allocations_left = unlimited;
+        CHECK(loaded == (is_loaded ? saved : S{}));
+        if (is_loaded) return;
+    }
+}
+
+} // namespace
+
+TEST_CASE("an overwrite in an or_map allocates no index, names or columns") {
+    cells writer;
+    for (std::uint64_t key = 0; key < 20; ++key) assign(writer, key, 0);
+    cells reader = writer;
+    reader.merge(assign(writer, 4, 1)); // its context gets room to spare
+    cells delta;
+    std::vector<std::byte> bytes;
+    CHECK(allocations_of([&] { delta = assign(writer, 5, 1); }) == 4);
+    CHECK(allocations_of([&] { bytes = wire::encode_nested(delta); }) == 1);
+    CHECK(allocations_of([&] { wire::decode_nested(bytes, delta); }) == 2);
+    CHECK(allocations_of([&] { reader.merge(delta); }) == 1);
+    CHECK(reader == writer);
+}
+
+TEST_CASE("an overwrite in an lww_map of numbers allocates only its bytes") {
+    crdt::lww_map<std::uint64_t, std::uint64_t> writer, delta;
+    for (std::uint64_t key = 0; key < 200; ++key) writer.put(self, 1, key, 0);
+    auto reader = writer;
+    CHECK(allocations_of([&] {
+              wire::decode_nested(wire::encode_nested(writer.put(self, 2, 5, 1)), delta);
+              reader.merge(delta);
+          }) == 1);
+    CHECK(reader == writer);
+}
+
+TEST_CASE("a writer allocates for a short message only in take, and keeps it if that fails") {
+    wire::writer w;
+    CHECK(allocations_of([&] { w.fixed64(7); }) == 0);
+    CHECK(runs_out(w, 0, [](wire::writer& its) { its.take(); }));
+    CHECK(w.take().size() == 8);
+}
+
+TEST_CASE("without memory a load is refused, and changes nothing") {
+    cells map;
+    check_load(assign(map, 0, 0));
+    for (std::uint64_t key = 0; key < 300; ++key) assign(map, key * 7 % 300, key);
+    check_load(map);
+    crdt::text typed;
+    for (std::size_t i = 0; i < 200; ++i) typed.insert(self, i * 7 % (i + 1), "x");
+    check_load(typed);
+}
+
+} // namespace allocations_test
