@@ -72,8 +72,15 @@ public:
     /// message is skipped with a warning.
     template <stream::live_source Source>
     void read_everywhere(std::string name, Source& source,
-                         std::function<void(const stream::message&)> on_message,
-                         broadcast_options options = {}) {
+                         std::function<void(const stream::message&)> on_message) {
+        read_everywhere(std::move(name), source, std::move(on_message), broadcast_options{});
+    }
+    /// The same with options. `Options` comes first, so that `&read_everywhere<Source>` names only
+    /// the function above.
+    template <std::same_as<broadcast_options> Options = broadcast_options,
+              stream::live_source Source>
+    void read_everywhere(std::string name, Source& source,
+                         std::function<void(const stream::message&)> on_message, Options options) {
         std::unique_ptr<detail::source_port> port = detail::make_source_port(source);
         loop_->read_everywhere(std::move(name), std::move(port), std::move(on_message), options);
         connect(source);
