@@ -43,7 +43,7 @@ using datagram_buffer = std::array<std::byte, 65'536>;
 ///     members()             for /status; while one is live, the host lingers before leave()
 ///     statistics(), lags(), partition_statuses() with self(), live_status()
 ///                           for /status and /metrics; the waits of the last also for /readyz,
-///                           and the first once a second, for the warning tree_overload
+///                           and the first once a second, for the spanning tree's warnings
 ///     absent_voters(), remove(name)   for extras::voters_tool
 ///     poll_failure()        an optional string for the log: why the output waits
 ///     set_record_reader(f)  see gossip::replica; only for a folder without a codec

@@ -28,10 +28,6 @@ inline std::string describe(const gossip::event& what) {
                    ", but this one cannot: check the network between the two, in both directions";
         case presence_failed:
             return "presence is outdated, and is retried: memory ran out, or a key or value threw";
-        case too_many_zones:
-            return "the cluster has " + amount +
-                   " zones, and the spanning tree takes at most 16: updates are slower, and cost "
-                   "more traffic";
         case member_left: return who + " has left";
         case member_reborn: return who + " has started again";
         case member_moved: return who + " is at " + where + " now";

@@ -73,7 +73,6 @@ enum class event_kind : std::uint8_t {
     member_unreachable, ///< others keep reporting a member at `address` that answers no greeting
     presence_failed,    ///< an exception has left a presence view or the own entries outdated; each
                         ///< tick tries again; told once, until one succeeds
-    too_many_zones,     ///< a busy cluster cannot use the spanning tree; amount: its zones
 };
 
 /// Something that the application may want to know.

@@ -70,6 +70,7 @@ inline constexpr metric counters[] = {
     {"sweep_bytes_received_total", &s::sweep_bytes_in, "Bytes of sweep messages received."},
     {"items_by_tree_total", &s::items_by_tree, "Items that the spanning tree has brought."},
     {"tree_overloads_total", &s::tree_overloads, "Times that this member turned the tree off."},
+    {"too_many_zones_total", &s::too_many_zones, "Times that over 16 zones kept the tree off."},
     {"blobs_verified_total", &s::blobs_verified, "Large values received whole."},
     {"blobs_failed_total", &s::blobs_failed, "Large values received with wrong bytes."},
     {"blobs_given_up_total", &s::blobs_given_up, "Large values that nobody has delivered."},

@@ -114,6 +114,7 @@ struct statistics {
     count sweep_bytes_out = 0, sweep_bytes_in = 0; ///< as by kind, for the messages of sweeps
     count items_by_tree = 0;  ///< of items_received, those that the spanning tree has brought
     count tree_overloads = 0; ///< times that this member has turned it off
+    count too_many_zones = 0; ///< times that over 16 zones have kept a busy cluster from using it
 };
 
 /// How far this engine is behind a peer.

@@ -169,6 +169,10 @@ BINDS(extras::tracer_statistics, 3);
 
 #undef BINDS
 
+// As in release 0.7. One more kind would break a switch without a default under -Werror=switch.
+static_assert(name_of(joinery::gossip::event_kind{44}) == "presence_failed");
+static_assert(name_of(joinery::gossip::event_kind{45}).empty());
+
 inline auto encoded(const joinery::stream::bookmark& mark) { return joinery::wire::encode(mark); }
 
 struct row {

@@ -127,7 +127,7 @@ void check_calls_arrive(component_port& port, names& seen) {
     CHECK(seen.erase("set_address") == (is_locked ? 0 : 1));
     CHECK_FALSE(port.caught_up());
     CHECK(took({"failed", "observe_wall", "caught_up"}));
-    port.tree_overloads();
+    port.statistics();
     CHECK(took({"statistics"}));
     CHECK(port.absent_voters().size() == 2);
     CHECK(port.remove_voter("bert"));

@@ -175,11 +175,12 @@ struct overloaded {
     static std::optional<gossip::event> poll_event() { return {}; }
     gossip::statistics statistics() {
         gossip::statistics counters;
-        counters.tree_overloads = counts.at(calls++);
+        counters.*counter = counts.at(calls++);
         return counters;
     }
 
     std::vector<std::uint64_t> counts;
+    std::uint64_t gossip::statistics::*counter = &gossip::statistics::tree_overloads;
     std::size_t calls = 0;
 };
 
@@ -206,6 +207,14 @@ TEST_CASE("a host warns once each time that tree_overloads rises") {
         CHECK(each.message.find("JOINERY_HOST_SPANNING_TREE=false") != std::string::npos);
     }
     CHECK(log[1].message.find("(2 so far)") != std::string::npos);
+}
+
+TEST_CASE("a host warns when too_many_zones rises") {
+    const auto log =
+        log_of({.counts = {0, 1, 1}, .counter = &gossip::statistics::too_many_zones}, 3);
+    REQUIRE(log.size() == 1);
+    CHECK(log[0].level == extras::log_level::warning);
+    CHECK(log[0].event == "too_many_zones");
 }
 
 TEST_CASE("a component's statistics() that throws is logged, and does not end the run") {

@@ -174,7 +174,7 @@ TEST_CASE("a member that is alone in its zone does not send a large update to al
 
 TEST_CASE("each member of a busy cluster reports a 17th zone once") {
     const auto reports = [](const std::string& more) {
-        return count_events("too_many_zones", "zones17-n51", "nodes=17 ramp=0 " + more);
+        return play_scene("zones17-n51", "nodes=17 ramp=0 " + more).statistics["too_many_zones"];
     };
     CHECK(reports("") == 17);
     CHECK(reports("zones=16") == 0);

@@ -243,7 +243,7 @@ private:
             has_reported_zones_ = false;
         else if (policy_.pays() && peer_table::uses_tree(peers.settings) &&
                  !std::exchange(has_reported_zones_, true))
-            peers.tell(event_kind::too_many_zones, zones_);
+            ++peers.stats.too_many_zones;
     }
     /// The parent or another zone's root gets no bundles, or the parent is much further away than
     /// another member.

@@ -148,6 +148,7 @@ public:
         JOINERY_ADD_COUNTER(items_duplicate);
         JOINERY_ADD_COUNTER(items_by_tree);
         JOINERY_ADD_COUNTER(tree_overloads);
+        JOINERY_ADD_COUNTER(too_many_zones);
         JOINERY_ADD_COUNTER(pull_retries);
         JOINERY_ADD_COUNTER(pulls_given_up);
         JOINERY_ADD_COUNTER(deferred_bulk);

@@ -3,6 +3,7 @@
 
 #include "../../../../gossip/event.hpp"
 #include "../../../../gossip/peer.hpp"
+#include "../../../../gossip/statistics.hpp"
 #include "../../../../gossip/storage.hpp"
 #include "../../../../stream/worker_event.hpp"
 #include "../../../component.hpp"
@@ -68,7 +69,7 @@ public:
     virtual bool caught_up() = 0;
     virtual std::vector<stream::job_wait> waits() = 0;
     virtual component_status status(status_format format, std::string_view name) = 0;
-    virtual std::uint64_t tree_overloads() = 0;
+    virtual gossip::statistics statistics() = 0;
     virtual std::vector<std::string> absent_voters() = 0;
     virtual bool remove_voter(const std::string& name) = 0;
 

@@ -200,10 +200,9 @@ public:
         return format == status_format::json ? detail::status_for_json(name, its_)
                                              : detail::status_for_metrics(name, its_);
     }
-    std::uint64_t tree_overloads() override {
-        if constexpr (requires { its_.statistics(); })
-            return gossip::statistics(its_.statistics()).tree_overloads;
-        return 0;
+    gossip::statistics statistics() override {
+        if constexpr (requires { its_.statistics(); }) return gossip::statistics(its_.statistics());
+        return {};
     }
     std::vector<std::string> absent_voters() override {
         if constexpr (has.voters) return its_.absent_voters();

@@ -42,7 +42,7 @@ public:
     component_status status(status_format format, std::string_view name) override {
         return hold()->status(format, name);
     }
-    std::uint64_t tree_overloads() override { return hold()->tree_overloads(); }
+    gossip::statistics statistics() override { return hold()->statistics(); }
     std::vector<std::string> absent_voters() override { return hold()->absent_voters(); }
     bool remove_voter(const std::string& name) override { return hold()->remove_voter(name); }
     void drain() override { hold()->drain(); }

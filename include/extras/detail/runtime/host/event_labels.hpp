@@ -48,7 +48,6 @@ inline event_label label_of(gossip::event_kind kind) {
         case new_incarnation: return {warning, "new_incarnation"};
         case network_open: return {warning, "network_open"};
         case old_protocol: return {warning, "old_protocol"};
-        case too_many_zones: return {warning, "too_many_zones"};
         case path_limit: return {warning, "path_limit"};
         case majority_overdue: return {warning, "majority_overdue"};
         case incomplete_delta: return {warning, "incomplete_delta"};
