@@ -54,11 +54,7 @@ private:
     /// Precondition: `named` has all dots of their context in which the stores differ.
     bool join(const Store& theirs, const causal_context& their_seen, const causal_context& named) {
         bool grew = false;
-        const auto take = [&](const dot& d, const view& v) { grew |= receive(d, v); };
-        if (&named == &their_seen)
-            theirs.for_each(take);
-        else
-            theirs.for_each_in(named, take);
+        theirs.for_each_in(named, [&](const dot& d, const view& v) { grew |= receive(d, v); });
         containers::column<dot> cancelled;
         live_.for_each_in(named, [&](const dot& d, const view&) {
             if (!theirs.holds(d)) cancelled.push_back(d);
