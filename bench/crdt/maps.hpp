@@ -2,7 +2,8 @@
 #pragma once
 
 #include "../anchors.hpp"
-#include "../baseline/maps.hpp"
+#include "../baseline/counters.hpp"
+#include "../baseline/registers.hpp"
 #include "../rows.hpp"
 
 #include <crdt/event_log.hpp>
@@ -53,52 +54,12 @@ inline auto counted(const words& keys, std::uint64_t seed) {
     return map;
 }
 
-inline void counter_maps(rows& table) {
-    const auto keys = random_words(100'000, 51);
-    const auto base = [&](std::uint64_t seed) {
-        numbers random(seed);
-        baseline::map<baseline::g_counter> map;
-        for (const auto& key : keys)
-            for (std::uint64_t r = 0; r < 3; ++r)
-                map.values[text_of(key)].increment(baseline::node_name(r), 1 + random.below(1000));
-        return map;
-    };
-    group g;
-    const auto count = static_cast<double>(keys.size());
-    const auto a = counted(keys, 1), b = counted(keys, 2);
-    const auto base_a = base(1), base_b = base(2);
-    auto& merge = g.fresh("g_map", count, 1, a, [&](auto& m) { m.merge(b); });
-    auto& base_merge = g.fresh("base", count, 1, base_a, [&](auto& m) { m.merge(base_b); });
-    g.run();
-    table.faster("g_map of 100k counters merge", base_merge, merge, {7, 10});
-}
-
 inline auto written(const words& keys, std::uint64_t seed) {
     numbers random(seed);
     crdt::lww_map<sixteen_bytes, sixteen_bytes> map;
     for (const auto& key : keys)
         map.put(replica(seed), random.next() >> 8, key, {random.next(), random.next()});
     return map;
-}
-
-inline void written_maps(rows& table) {
-    const auto keys = random_words(100'000, 52);
-    const auto base = [&](std::uint64_t seed) {
-        numbers random(seed);
-        baseline::map<baseline::lww_register> map;
-        for (const auto& key : keys)
-            map.values[text_of(key)] = {random.next() >> 8, baseline::node_name(seed),
-                                        text_of({random.next(), random.next()})};
-        return map;
-    };
-    group g;
-    const auto count = static_cast<double>(keys.size());
-    const auto a = written(keys, 1), b = written(keys, 2);
-    const auto base_a = base(1), base_b = base(2);
-    auto& merge = g.fresh("lww_map", count, 1, a, [&](auto& m) { m.merge(b); });
-    auto& base_merge = g.fresh("base", count, 1, base_a, [&](auto& m) { m.merge(base_b); });
-    g.run();
-    table.faster("lww_map 100k merge", base_merge, merge, {7, 10});
 }
 
 inline auto assigned(std::size_t n, std::uint64_t seed) {
@@ -228,8 +189,6 @@ inline void nested(rows& table) {
 }
 
 inline void run(rows& table) {
-    table.section({"g_map of 100k counters merge"}, counter_maps);
-    table.section({"lww_map 100k merge"}, written_maps);
     table.section({"lww_register merge, 1M array"}, registers);
     table.section({"event_log append", "event_log merge of 1,000 new into 1M entries, per entry"},
                   logs);

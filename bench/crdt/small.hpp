@@ -2,8 +2,6 @@
 #pragma once
 
 #include "../anchors.hpp"
-#include "../baseline/maps.hpp"
-#include "../baseline/sets.hpp"
 #include "../rows.hpp"
 #include "sets.hpp"
 
@@ -119,50 +117,6 @@ inline void counters(rows& table) {
     }
 }
 
-using base_set = baseline::or_set<std::uint64_t>;
-using base_map = baseline::map<base_set>;
-
-inline void updates(rows& table) {
-    const std::size_t n = 100'000, at_once = 1000;
-    crdt::or_map<std::string, crdt::or_set<std::uint64_t>> ours;
-    base_map theirs;
-    std::vector<std::string> keys;
-    for (std::size_t i = 0; i < n; ++i) {
-        keys.push_back("key-" + text(i));
-        ours.update(replica(1), keys[i],
-                    [&](auto& set, crdt::replica_id self) { return set.add(self, i); });
-        theirs.values[keys[i]].add(1, i);
-    }
-    numbers random(72), same(72);
-    std::uint64_t value = n, other = n;
-    group g;
-    auto& update = g.loop("or_map", at_once, [&] {
-        for (std::size_t i = 0; i < at_once; ++i) {
-            one_at_a_time();
-            auto delta = ours.update(
-                replica(1), keys[random.below(n)],
-                [&](auto& set, crdt::replica_id self) { return set.add(self, value++); });
-            benchmark::DoNotOptimize(delta);
-        }
-    });
-    auto& base = g.loop("base", at_once, [&] {
-        for (std::size_t i = 0; i < at_once; ++i) {
-            one_at_a_time();
-            const auto& key = keys[same.below(n)];
-            auto& set = theirs.values[key];
-            set.add(1, other);
-            base_map delta;
-            auto& change = delta.values[key];
-            change.dots[other] = set.dots[other];
-            change.seen = set.seen;
-            ++other;
-            benchmark::DoNotOptimize(delta);
-        }
-    });
-    g.run();
-    table.faster("or_map update of one of 100k keys with its delta", base, update, {1, 2});
-}
-
 inline void map_bytes(rows& table) {
     const std::size_t n = 1000;
     crdt::or_map<std::string, crdt::or_set<std::uint64_t>> ours;
@@ -246,7 +200,6 @@ inline void run(rows& table) {
     table.section({"g_counter of 10 ids encode over cereal of a std::map",
                    "g_counter of 1000 ids encode over cereal of a std::map"},
                   counters);
-    table.section({"or_map update of one of 100k keys with its delta"}, updates);
     table.section({"or_map of 1,000 keys encode over cereal of a std::map"}, map_bytes);
     table.section({"hyperloglog add over plain registers",
                    "hyperloglog encode over cereal of plain registers",

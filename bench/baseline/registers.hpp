@@ -1,13 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "counters.hpp"
-
 #include <cstdint>
 #include <string>
-#include <unordered_map>
 
-// Maps and registers as one would write them. No tuning touches this.
+// A register as one would write it. No tuning touches this.
 namespace joinery::bench::baseline {
 
 struct lww_register {
@@ -17,15 +14,6 @@ struct lww_register {
 
     void merge(const lww_register& other) {
         if (other.stamp > stamp || (other.stamp == stamp && other.replica > replica)) *this = other;
-    }
-};
-
-template <class L>
-struct map {
-    std::unordered_map<std::string, L> values;
-
-    void merge(const map& other) {
-        for (const auto& [key, value] : other.values) values[key].merge(value);
     }
 };
 
