@@ -24,6 +24,16 @@ foreach(subject crdt text wire merkle gossip replica churn hostile stream worker
   target_compile_definitions(joinery_bench_${subject} PRIVATE NDEBUG)
 endforeach()
 
+# Joinery's side of the comparisons with Rust crates. It keeps the standard operator new.
+file(GLOB driver_sources CONFIGURE_DEPENDS drivers/joinery/*.cpp)
+add_executable(joinery_bench_driver EXCLUDE_FROM_ALL ${driver_sources})
+target_link_libraries(joinery_bench_driver PRIVATE joinery::joinery joinery_dev)
+target_compile_options(joinery_bench_driver PRIVATE -O3)
+target_compile_definitions(joinery_bench_driver PRIVATE NDEBUG)
+foreach(subject crdt text merkle)
+  add_dependencies(joinery_bench_${subject} joinery_bench_driver)
+endforeach()
+
 # release_headers(<variable> <version> <commit>): empty unless the checkout has its history.
 function(release_headers variable version commit)
   set(release "${CMAKE_CURRENT_BINARY_DIR}/${version}")

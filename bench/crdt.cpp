@@ -3,8 +3,10 @@
 #include "crdt/allocations.hpp"
 #include "crdt/counters.hpp"
 #include "crdt/indexed.hpp"
+#include "crdt/instructions.hpp"
 #include "crdt/many_ids.hpp"
 #include "crdt/maps.hpp"
+#include "crdt/peers.hpp"
 #include "crdt/scaling.hpp"
 #include "crdt/sets.hpp"
 #include "crdt/small.hpp"
@@ -28,5 +30,7 @@ int main(int argc, char** argv) {
     bench::indexed::run(table);
     bench::small::run(table);
     bench::allocations::run(table);
+    bench::instructions::run(table);
+    bench::peers::run(table);
     return table.finish();
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "anchors.hpp"
 #include "measure.hpp"
+#include "merkle/negentropy.hpp"
 #include "merkle/sync.hpp"
 #include "rows.hpp"
 
@@ -16,6 +17,7 @@
 #include <cstdio>
 #include <cstdlib>
 #include <iostream>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -38,7 +40,7 @@ struct settings {
     std::uint64_t seed = 1;
     spread where = spread::uniform;
     std::size_t sessions = 24;
-    std::string json;
+    bench::options rows;
 };
 
 wire::keyed_hasher hasher_of(std::uint64_t seed) {
@@ -331,6 +333,22 @@ void timed_rows(bench::rows& rows, const settings& how, pair_of& sides) {
     rows.figure("index bytes per key beside position and id", "B", bytes - 16, {4, 3});
 }
 
+void session_rows(bench::rows& rows, const settings& how) {
+    std::optional<pair_of> made;
+    const auto sides = [&]() -> pair_of& { return made ? *made : made.emplace(how.n, how.seed); };
+    rows.section({"in-sync bytes", "d8 bytes", "d8 messages", "d8 round trips", "d100 bytes",
+                  "d100 round trips", "d1000 bytes", "d1000 round trips", "d10000 bytes",
+                  "d10000 round trips", "d1000 with 1,200-byte frames, more bytes",
+                  "d1000 with 1,200-byte frames, more round trips"},
+                 [&](bench::rows&) { byte_rows(rows, how, sides()); });
+    rows.section({"disjoint 100k bytes per key of the smaller side"},
+                 [&](bench::rows&) { disjoint_row(rows, how); });
+    rows.section({"d1000 CPU of both sides", "d10000 CPU of both sides", "build ns per key",
+                  "update ns all in", "update ns digests alone", "update ns plain trie alone",
+                  "index bytes per key beside position and id"},
+                 [&](bench::rows&) { timed_rows(rows, how, sides()); });
+}
+
 // Both multipliers, as they are.
 void field_lines() {
     std::vector<std::uint32_t> ids(1U << 12U);
@@ -369,7 +387,9 @@ bool parse(int count, char** words, settings& into) {
         const std::string value = words[++i];
         const auto number = std::strtoull(value.c_str(), nullptr, 10);
         if (word == "--json")
-            into.json = value;
+            into.rows.json = value;
+        else if (word == "--only")
+            into.rows.only = value;
         else if (word == "--n")
             into.n = number;
         else if (word == "--d")
@@ -395,21 +415,15 @@ bool parse(int count, char** words, settings& into) {
 int main(int count, char** words) {
     settings how;
     if (!parse(count, words, how)) {
-        std::cerr << "Usage: merkle [--json FILE] [--n N] [--d D] [--seed S] [--sessions K] "
-                     "[--spread uniform|clustered|one-sided]\n";
+        std::cerr << "Usage: merkle [--json FILE] [--only TEXT] [--n N] [--d D] [--seed S] "
+                     "[--sessions K] [--spread uniform|clustered|one-sided]\n";
         return 2;
     }
     bench::pin();
-    bench::options given;
-    given.json = how.json;
-    bench::rows rows("merkle", given);
-    {
-        pair_of sides(how.n, how.seed);
-        byte_rows(rows, how, sides);
-        disjoint_row(rows, how);
-        timed_rows(rows, how, sides);
-    }
+    bench::rows rows("merkle", how.rows);
+    session_rows(rows, how);
+    for (const int differences : {10, 1000}) bench::beside_negentropy::add_rows(rows, differences);
     for (const int size : {100'000, 1'000'000}) bench::two_party::add_rows(rows, size);
-    field_lines();
+    if (how.rows.only.empty()) field_lines();
     return rows.finish();
 }

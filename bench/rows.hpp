@@ -59,7 +59,7 @@ public:
             return;
         f(*this);
         for (const std::string& each : names)
-            if (!has(each)) add({each, "", 0, {}, better::less, 0, false});
+            if (!has(each)) unmeasured(each);
     }
 
     /// How many times faster than the baseline.
@@ -89,6 +89,8 @@ public:
                better which = better::less) {
         add({name, unit, value, {}, which, 0, true, false});
     }
+
+    void unmeasured(const std::string& name) { add({name, "", 0, {}, better::less, 0, false}); }
 
     /// Says which rows fall short and writes the file; what main returns.
     int finish() const {

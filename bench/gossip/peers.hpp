@@ -80,7 +80,7 @@ inline std::optional<drive> run_driver(const std::string& library, const std::st
     else if (library == "joinery 0.5")
         words.insert(words.end(), {self.string() + "_scenario_0_5", "--drive"});
     else
-        words.push_back(self.parent_path() / "../gossip-peers/bin" / library);
+        words.push_back(self.parent_path() / "../peers/bin" / library);
     replicas::processes started;
     write_updates(started.folder() / "updates", scenario, nodes, kind);
     words.insert(words.end(), {scenario, std::to_string(nodes), started.folder() / "updates"});

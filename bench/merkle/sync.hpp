@@ -86,8 +86,17 @@ inline cost measure(notebook of_client, notebook of_server) {
     return total;
 }
 
+inline bool wants_a_row(const rows& table, const std::string& prefix) {
+    for (const char* scene :
+         {"equal", "5 changes", "500 changes", "5 after a history", "download", "upload"})
+        for (const char* figure : {": round trips", ": bytes over the state's", ": CPU"})
+            if (table.wanted(prefix + scene + figure)) return true;
+    return table.wanted(prefix + "the state");
+}
+
 inline void add_rows(rows& table, int entries) {
     const std::string prefix = named("sync of ", entries) + ", ";
+    if (!wants_a_row(table, prefix)) return;
     notebook book{};
     fill(book, entries, 1);
     const auto changes = [&](const std::string& name, int count, aim round_trips, aim bytes) {

@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: Apache-2.0
+//! The crate yrs. A set is a map to `true`, and a map of sets is a map of such maps.
+use workloads::collection::{run, Replica};
+use workloads::data::{digest, sum};
+use workloads::scene::Operation;
+use yrs::updates::decoder::Decode;
+use yrs::{
+    Any, Doc, Map, MapPrelim, MapRef, Out, ReadTxn, StateVector, Transact, TransactionMut, Update,
+};
+
+const SET: u8 = 0;
+const LWW_MAP: u8 = 1;
+const SETS: u8 = 2;
+
+struct Collection<const TYPE: u8> {
+    doc: Doc,
+    map: MapRef,
+}
+
+impl<const TYPE: u8> Collection<TYPE> {
+    fn change(&self, transaction: &mut TransactionMut, operation: &Operation<String>) {
+        let (key, value) = (operation.key.as_str(), operation.value.as_str());
+        match TYPE {
+            SET if operation.removes => drop(self.map.remove(transaction, key)),
+            SET => drop(self.map.insert(transaction, key, true)),
+            LWW_MAP => drop(self.map.insert(transaction, key, value)),
+            _ => {
+                let set = match self.map.get(transaction, key) {
+                    Some(Out::YMap(set)) => set,
+                    _ => self.map.insert(transaction, key, MapPrelim::default()),
+                };
+                set.insert(transaction, value, true);
+            }
+        }
+    }
+}
+
+impl<const TYPE: u8> Replica for Collection<TYPE> {
+    type Key = String;
+
+    fn new(writer: u64) -> Self {
+        let doc = Doc::with_client_id(writer);
+        let map = doc.get_or_insert_map("m");
+        Collection { doc, map }
+    }
+    fn fill(&mut self, operations: &[Operation<String>]) {
+        let mut transaction = self.doc.transact_mut();
+        operations
+            .iter()
+            .for_each(|each| self.change(&mut transaction, each));
+    }
+    fn update(&mut self, operation: &Operation<String>) -> Vec<u8> {
+        let mut transaction = self.doc.transact_mut();
+        self.change(&mut transaction, operation);
+        transaction.encode_update_v1()
+    }
+    fn apply(&mut self, delta: &[u8]) {
+        self.doc
+            .transact_mut()
+            .apply_update(Update::decode_v1(delta).unwrap())
+            .unwrap();
+    }
+    fn merge(&mut self, other: &mut Self) {
+        let known = self.doc.transact().state_vector();
+        let news = other.doc.transact().encode_diff_v1(&known);
+        self.apply(&news);
+    }
+    fn save(&self) -> Vec<u8> {
+        self.doc
+            .transact()
+            .encode_state_as_update_v1(&StateVector::default())
+    }
+    fn load(bytes: &[u8], writer: u64) -> Self {
+        let mut loaded = Self::new(writer);
+        loaded.apply(bytes);
+        loaded
+    }
+    fn contains(&self, key: &String) -> bool {
+        self.map.contains_key(&self.doc.transact(), key)
+    }
+    fn digest(&self) -> u64 {
+        let transaction = self.doc.transact();
+        sum(self.map.iter(&transaction).map(|(key, value)| {
+            let key = key.as_bytes();
+            match value {
+                Out::Any(Any::String(text)) => digest(key, &text),
+                Out::YMap(set) => sum(set.keys(&transaction).map(|element| digest(key, element))),
+                _ => digest(key, ""),
+            }
+        }))
+    }
+}
+
+fn main() {
+    let arguments = workloads::arguments();
+    match arguments[1].as_str() {
+        "or_set" => run::<Collection<SET>>(&arguments),
+        "lww_map" => run::<Collection<LWW_MAP>>(&arguments),
+        "sets" => run::<Collection<SETS>>(&arguments),
+        other => panic!("yrs has no {other}"),
+    }
+}
