@@ -55,6 +55,12 @@ def session(differences: int) -> Line:
     return [*fixed(0, f"d{differences} bytes"), *fixed(1, f"d{differences} round trips")]
 
 
+def beside_negentropy(differences: int) -> list[str]:
+    row = f"reconciling {differences}: "
+    cases = ("negentropy", "negentropy's best case")
+    return each(row + "CPU over {}", cases, row + "bytes over {}")
+
+
 MERKLE: Tables = {
     **{f"{count:,} entries": session(count) for count in (8, 100, 1000, 10_000)},
     "the probe before": ["in-sync bytes"],
@@ -62,6 +68,8 @@ MERKLE: Tables = {
     "memory of a `keyed_index`": [
         Figure(("index bytes per key beside position and id",), offset=16)
     ],
+    **{f"{count:,} differences": beside_negentropy(count) for count in (10, 1000)},
+    "building the index": ["reconciling 1000: building the index over negentropy"],
 }
 
 
@@ -76,7 +84,6 @@ def sync(scene: str, traffic: str = "bytes", decimals: int = 0) -> Line:
 SYNC: Tables = {
     "already equal": sync("equal"),
     "5 changes on each side": sync("5 changes"),
-    "5 changes after": sync("5 after a history"),
     "500 changes on each side": sync("500 changes"),
     "a first download": sync("download", "bytes over the state's", 1),
     "a first upload": sync("upload", "bytes over the state's", 1),
@@ -133,13 +140,50 @@ GOSSIP: Tables = {
     "highest load on the link": percent("busy partition, highest load that heals in a minute"),
 }
 
+COLLECTIONS = {  # what the page calls each, and what its rows do
+    "`or_set`": "or_set",
+    "`lww_map`": "lww_map",
+    "counters": "g_map of counters",
+    "sets": "or_map of sets",
+    "registers": "or_map of registers",
+}
 HISTORIES = ("automerge-paper", "seph-blog1")
+
+
+def instructions(collection: str, call: str) -> str:
+    return f"{collection}: {call} instructions over crdts"
+
+
+def large(collection: str, quantity: str, peer: str) -> str:
+    return f"{collection}, 100,000 entries: {quantity} over {peer}"
+
+
+def large_line(label: str, peer: str) -> Line:
+    quantities = ("update", "apply", "read", "pass", "near merge", "load", "memory")
+    return [large(COLLECTIONS[label], quantity, peer) for quantity in quantities]
+
+
+def worse_history(quantity: str, peer: str) -> Figure:
+    return Figure(tuple(f"text {history} {quantity} over {peer}" for history in HISTORIES))
+
+
+def text_line(peer: str) -> Line:
+    times = ("typed", "deltas made", "deltas merged", "open", "open and one edit")
+    return [worse_history(quantity, peer) for quantity in (*times, "saved bytes", "memory")]
+
+
 CRDTS: Tables = {
-    "an 8-byte element": ["or_set resident bytes per u64 element"],
-    "that element, encoded": ["or_set 100k encoded bytes per element"],
-    "memory of a loaded": [
-        Figure(tuple(each("text {} memory after load over the text", HISTORIES)), 1)
-    ],
+    "one update": [instructions(name, "update") for name in COLLECTIONS.values()],
+    "one apply": [instructions(name, "apply") for name in COLLECTIONS.values()],
+    "`or_set`, crdts": large_line("`or_set`", "crdts"),
+    "`lww_map`, crdts": large_line("`lww_map`", "crdts"),
+    "`lww_map`, a plain": large_line("`lww_map`", "a hash map"),
+    "counters, crdts": large_line("counters", "crdts"),
+    "sets, yrs": large_line("sets", "yrs"),
+    "sets, Loro": large_line("sets", "Loro"),
+    "registers, crdts": large_line("registers", "crdts"),
+    "diamond-types": text_line("diamond-types"),
+    "Loro": text_line("Loro"),
 }
 
 COMPILERS = ("clang++-16 -O0", "g++ -O2")
@@ -318,6 +362,31 @@ OTHER_EXTRAS: Tables = {
 
 # The title of each group, and the label and the figure of each of its bars.
 CHART: dict[str, dict[str, str | Figure]] = {
+    "Sets and maps, beside the crate crdts": {
+        **{
+            f"instructions of an {call}, {name}": instructions(name, call)
+            for name in ("or_set", "lww_map", "or_map of registers")
+            for call in ("update", "apply")
+        },
+        **{
+            f"{quantity}, or_map of registers": large("or_map of registers", quantity, "crdts")
+            for quantity in ("near merge", "load", "memory")
+        },
+    },
+    "A map of sets, beside yrs": {
+        quantity: large("or_map of sets", quantity, "yrs")
+        for quantity in ("update", "apply", "near merge", "load", "memory")
+    },
+    "Text": {
+        "typing, against diamond-types": worse_history("typed", "diamond-types"),
+        "applying deltas, against diamond-types": worse_history("deltas merged", "diamond-types"),
+        "opening, against Loro": worse_history("open", "Loro"),
+        "opening and one edit, against Loro": worse_history("open and one edit", "Loro"),
+    },
+    "Merkle sessions, beside negentropy's best case": {
+        "CPU time, 1,000 differences": "reconciling 1000: CPU over negentropy's best case",
+        "bytes, 1,000 differences": "reconciling 1000: bytes over negentropy's best case",
+    },
     "Gossip": {**BESIDE_GOSSIP},
     "Keyed state, beside Flink": {
         "bytes, against its incremental checkpoints": INCREMENTAL,
@@ -365,6 +434,7 @@ CHART: dict[str, dict[str, str | Figure]] = {
 }
 
 README: Tables = {
+    "instructions to update": [instructions("lww_map", call) for call in ("update", "apply")],
     "traffic to find 1,000 differences": fixed(0, "d1000 bytes"),
     "gossip traffic on 10 nodes": [BESIDE_GOSSIP["bytes on 10 nodes, against chitchat"]],
     "CPU time to count exactly once": [over_streams(STEADY)],

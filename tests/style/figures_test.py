@@ -76,6 +76,13 @@ class Figures(unittest.TestCase):
             self.assertIn("changelog | 1,200 × |", (self.copy / page).read_text(encoding="utf-8"))
         self.assertIn(">1,200 ×<", (self.copy / PAGES[2]).read_text(encoding="utf-8"))
 
+    def test_one_row_redraws_only_its_bar(self):
+        before = (self.copy / PAGES[2]).read_text("utf-8").splitlines()
+        self.chart({"Nexmark q5 over Flink": 1 / 1234})
+        after = (self.copy / PAGES[2]).read_text("utf-8").splitlines()
+        _shape, number = [new for old, new in zip(before, after, strict=True) if old != new]
+        self.assertIn(">1,200 ×<", number)
+
     def test_a_ratio_of_rates_is_shown_as_one_of_costs(self):
         self.chart(dict.fromkeys(self.chart({}), 1), {"Nexmark q5 over Flink": 4})
         self.assertIn("against Flink | 0.25 × |", (self.copy / PAGES[1]).read_text("utf-8"))
