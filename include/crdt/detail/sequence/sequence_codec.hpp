@@ -356,9 +356,11 @@ private:
         constexpr std::uint64_t owner_bits = ~std::uint64_t{0} << 40U;
         containers::column<ranked_item<run>> all;
         all.reserve(runs.size());
-        for (const run& each : runs)
-            all.push_back({&each, (each.first.owner().value & owner_bits) ^ each.first.counter()});
-        if (all.size() >= 64) sort_by_rank(all);
+        for (const run& each : runs) {
+            const auto counter = sequence_dots::counters(each.first, each.count).first;
+            all.push_back({&each, (each.first.owner().value & owner_bits) ^ counter});
+        }
+        if (all.size() >= 64) detail::sort_by_rank(all);
         for (const auto& each : all) into.note_dots(each.item->first, each.item->count);
     }
 

@@ -194,17 +194,16 @@ private:
             return last_.at->second.add(offset_of(from), offset_of({from.replica, last}), place.in,
                                         place.index < 0);
         last_.at = nullptr; // others may move
-        auto at = blocks_.lower_bound(key);
-        const bool fresh = at == blocks_.end() || key < at->first;
-        if (fresh) at = blocks_.insert(at, {key, {}});
+        const auto at = blocks_.seek(key);
+        auto& entry = at.entry != nullptr ? *at.entry : blocks_.insert(at, {key, {}});
         try {
-            at->second.add(offset_of(from), offset_of({from.replica, last}), place.in,
-                           place.index < 0);
+            entry.second.add(offset_of(from), offset_of({from.replica, last}), place.in,
+                             place.index < 0);
         } catch (...) {
-            if (fresh) blocks_.erase(at);
+            if (at.entry == nullptr) blocks_.erase(blocks_.seek(key));
             throw;
         }
-        last_.at = &*at;
+        last_.at = &entry;
     }
     void remove_some(replica_id owner, std::uint64_t from, std::uint64_t last) noexcept {
         while (from <= last) {

@@ -84,7 +84,7 @@ struct characters {
     static piece part(piece of, std::size_t from, std::size_t n) { return of.substr(from, n); }
     /// If memory runs out, nothing has changed.
     static void insert(column& to, std::size_t at, piece added) {
-        if (added.size() != 1) return void(to.insert(at, added));
+        if (added.size() != 1) return void(at == to.size() ? to += added : to.insert(at, added));
         const char typed = added[0];
         to.push_back(typed);
         std::memmove(to.data() + at + 1, to.data() + at, to.size() - 1 - at);

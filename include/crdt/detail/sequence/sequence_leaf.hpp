@@ -156,8 +156,9 @@ public:
         make_room(4);
         Items::insert(items_, at.unit, added);
         const sequence_size more{n, added.size() == n ? n : Items::wide(added), added.size()};
+        const bool is_at_end = at.unit == size_.units;
         size_ += more;
-        split_run(at);
+        if (!is_at_end) split_run(at);
         const auto next = at.in == 0 ? 0 : at.run + 1;
         const auto units = static_cast<std::uint32_t>(more.units);
         if (at.in != 0 && runs_[at.run].goes_on(first)) {
@@ -177,7 +178,7 @@ public:
             at = {next, n, at.unit, at.unit};
         }
         at.unit += more.units;
-        join_with_next(at.run);
+        if (!is_at_end) join_with_next(at.run);
     }
 
     /// insert() of one element of one unit that continues the run before the gap, and no other.
