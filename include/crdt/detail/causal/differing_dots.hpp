@@ -4,7 +4,10 @@
 #include "../../../containers/prefetch.hpp"
 #include "../../dot_store.hpp"
 
+#include <array>
 #include <cstddef>
+#include <type_traits>
+#include <utility>
 
 namespace joinery::crdt::detail {
 
@@ -19,41 +22,42 @@ struct differing_dots {
     }
 
 private:
-    /// Runs ahead of a pass over an index or over entries, and prefetches the entries, and later
-    /// what they point to.
+    template <class K, class S>
+    static const map_entry<K, S>& entry_at(const map_entry<K, S>& entry) {
+        return entry;
+    }
+    template <class K, class S>
+    static const map_entry<K, S>& entry_at(const map_entry<dot, map_entry<K, S>*>& indexed) {
+        return *indexed.second;
+    }
+
+    /// Runs ahead of a pass over an index or over entries. It prefetches each entry, some steps
+    /// later what that points to, and later again what a set's elements point to.
     template <class Cursor>
     class prefetcher {
     public:
-        explicit prefetcher(Cursor first) : far_(first), near_(first) {
-            for (std::size_t i = 0; i < distance; ++i) advance_far();
-            for (std::size_t i = 0; i < distance; ++i) advance();
+        explicit prefetcher(Cursor first) : next_(first) {
+            for (std::size_t i = 0; i < 3 * distance; ++i) advance();
         }
         void advance() {
-            advance_far();
-            if (near_ == Cursor{}) return;
-            detail::prefetch_payload(entry_at(*near_));
-            ++near_;
+            const entry* const first = next_ == Cursor{} ? nullptr : &entry_at(*next_++);
+            const entry* const second = std::exchange(loading_[turn_], first);
+            const entry* const third = std::exchange(following_[turn_], second);
+            turn_ = (turn_ + 1) % distance;
+            if (first != nullptr) containers::prefetch_ends(first);
+            if (second != nullptr) detail::prefetch_payload(*second);
+            if constexpr (requires { prefetch_elements(third->second); })
+                if (third != nullptr) prefetch_elements(third->second);
         }
 
     private:
-        static constexpr std::size_t distance = 6;
+        using entry = std::remove_cvref_t<decltype(entry_at(*std::declval<Cursor>()))>;
+        static constexpr std::size_t distance = 4;
 
-        template <class K, class S>
-        static const map_entry<K, S>& entry_at(const map_entry<K, S>& entry) {
-            return entry;
-        }
-        template <class K, class S>
-        static const map_entry<K, S>& entry_at(const map_entry<dot, map_entry<K, S>*>& indexed) {
-            return *indexed.second;
-        }
-        void advance_far() {
-            if (far_ == Cursor{}) return;
-            containers::prefetch_ends(&entry_at(*far_));
-            ++far_;
-        }
-
-        Cursor far_;
-        Cursor near_;
+        Cursor next_;
+        std::array<const entry*, distance> loading_{};
+        std::array<const entry*, distance> following_{};
+        std::size_t turn_ = 0;
     };
 
     /// Passes through two ordered_chunks at once. Calls differs(item) for each item whose key only

@@ -243,6 +243,11 @@ public:
         });
         return equal;
     }
+    /// The two rounds of cache misses in reading a small set: its rows, and what those point to.
+    friend void prefetch_payload(const element_store& of) { of.few_.prefetch_rows(); }
+    [[gnu::always_inline]] friend void prefetch_elements(const element_store& of) {
+        for (const auto& row : of.few_.rows()) detail::prefetch_key(row.value());
+    }
 
 private:
     static view view_of(const T& value) { return {&value, {&none}}; }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "../../../containers/column.hpp"
+#include "../../../containers/prefetch.hpp"
 #include "../../dot.hpp"
 #include "../value/steady.hpp"
 
@@ -79,6 +80,9 @@ public:
         for (const row& each : rows())
             if (each.value() == value) return true;
         return false;
+    }
+    void prefetch_rows() const {
+        for (const row& each : all_) containers::prefetch_ends(&each);
     }
     /// Calls f(element) once an element, however many dots it has.
     template <class F>
