@@ -164,7 +164,7 @@ public:
         const auto slot = index_.find(d);
         const auto from = slot->second;
         if (!(from->first < *v.key) && !(*v.key < from->first))
-            return from->second.replace(d, v.below);
+            return replace_below(from, d, v.below);
         const auto [to, fresh] = make(*v.key);
         try {
             to->second.put(d, v.below);
@@ -317,6 +317,15 @@ private:
         } catch (...) { // memory ran out: as if nothing had been put
             if (indexed) index_.erase(index_.seek(d));
             if (fresh) drop(here);
+            throw;
+        }
+    }
+    void replace_below(place here, const dot& d, const typename S::view& v) {
+        try {
+            here->second.replace(d, v);
+        } catch (...) { // a sequence drops its element first, and may then run out of memory
+            if (!here->second.holds(d)) index_.erase(index_.seek(d));
+            if (here->second.dot_count() == 0) drop(here);
             throw;
         }
     }

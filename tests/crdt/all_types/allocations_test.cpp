@@ -2,6 +2,7 @@
 // The usual delta has one entry, and allocates only what that entry owns.
 #include <cstddef>
 #include <cstdint>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -97,6 +98,33 @@ TEST_CASE("without memory a load is refused, and changes nothing") {
     crdt::text typed;
     for (std::size_t i = 0; i < 200; ++i) typed.insert(self, i * 7 % (i + 1), "x");
     check_load(typed);
+}
+
+TEST_CASE("a register that runs out of memory while it is read keeps no stamp") {
+    crdt::lww_register<std::string> written, read;
+    written.assign(self, 99, std::string(100, 'x'));
+    const auto bytes = wire::encode_nested(written);
+    wire::reader r(bytes);
+    CHECK(runs_out(read, 0, [&](auto& its) { its.read(r); }));
+    CHECK(read.value() == nullptr);
+}
+
+TEST_CASE("a map stays sound if memory runs out while a text's dot gets another character") {
+    using texts = crdt::or_map<std::uint64_t, crdt::text>;
+    const auto typed = [](const char* word) {
+        texts map;
+        map.update(self, 1, [&](auto& its, auto id) { return its.insert(id, 0, word); });
+        return map;
+    };
+    const texts theirs = typed("axcxe");
+    bool has_failed = true;
+    for (std::size_t n = 0; has_failed; ++n) {
+        INFO(n, " allocations");
+        texts mine = typed("abcde");
+        has_failed = runs_out(mine, n, [&](texts& its) { its.merge(theirs); });
+        const auto& live = crdt::detail::causal_access::live(mine);
+        REQUIRE(live.dot_count() == mine.find(1)->dot_count());
+    }
 }
 
 } // namespace allocations_test

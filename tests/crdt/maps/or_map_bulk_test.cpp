@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // A large or_map is loaded and merged in one pass. Both must give what dot after dot gives.
+#include <algorithm>
 #include <compare>
 #include <cstddef>
 #include <cstdint>
@@ -83,7 +84,31 @@ struct counted_key {
     }
 };
 
+// A key whose namespace has functions with the names of the library's helpers.
+struct versioned {
+    int key = 0;
+    int version = 0;
+
+    void serialize(auto& archive) { archive(key, version); }
+    friend auto operator<=>(const versioned&, const versioned&) = default;
+};
+[[maybe_unused]] bool key_less(const versioned& a, const versioned& b) { return a.key < b.key; }
+[[maybe_unused]] bool key_equal(const versioned& a, const versioned& b) { return a.key == b.key; }
+template <class K>
+void prefetch_key(const K&) {}
+
 } // namespace
+
+TEST_CASE("a program's own functions do not replace the order of its keys") {
+    crdt::or_map<versioned, cell> map;
+    crdt::or_set<versioned> elements;
+    for (int version = 40; version > 0; --version) {
+        map.update({1}, {1, version}, [](cell& its, auto id) { return its.assign(id, ""); });
+        elements.add({1}, {1, version});
+    }
+    CHECK(wire::decode<decltype(map)>(wire::encode(map)).size() == 40);
+    CHECK(std::is_sorted(elements.begin(), elements.end()));
+}
 
 TEST_CASE_TEMPLATE("nearly equal maps merge as their parts do", Map, sets, cells) {
     std::size_t spent_twice = 0;

@@ -190,6 +190,18 @@ TEST_CASE("what callers should not do in an update cannot break the map") {
     CHECK(m.context().contains({a, 3}));
 }
 
+TEST_CASE("a removal spreads even if the function returns its value instead of the delta") {
+    sets m;
+    m.update(a, "k", add("x"));
+    m.update(a, "k", add("y"));
+    sets other = m;
+    other.merge(m.update(a, "k", [](set& s, crdt::replica_id id) {
+        s.remove(id, "y");
+        return s;
+    }));
+    CHECK(other == m);
+}
+
 TEST_CASE("deltas of a key are lifted without a map") {
     sets author, reader;
     author.update(a, "k", add("x"));

@@ -44,7 +44,6 @@ private:
             grew |= is_new || receive(d, v);
         });
         grew |= seen_.merge(their_seen);
-        if (their_seen.tally() == theirs.dot_count()) return grew;
         for (const auto& i : their_seen.intervals())
             for (dot d{i.replica, i.first}; d.counter <= i.last; ++d.counter)
                 grew |= !theirs.holds(d) && store_shortcuts::drop_if_held(live_, d);

@@ -41,7 +41,7 @@ public:
     }
     /// For a map that is about to be filled with so many entries. Precondition: it has none yet.
     void reserve(std::size_t entries) {
-        if (is_quick && entries >= few) all_ = table(entries * 3 / ways * ways);
+        if (is_quick && entries > few) all_ = table(entries * 5 / 2 / ways * ways);
     }
     /// Grows with the map, whose entries keep their addresses. To be called for each new entry:
     /// the hints of a large map move to the new table a few at a time.

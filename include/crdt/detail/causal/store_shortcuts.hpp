@@ -119,7 +119,7 @@ private:
             if (i + 2 * ahead < dots.size()) {
                 __builtin_prefetch(&entries[key_of[i + 2 * ahead]]);
                 __builtin_prefetch(&columns.keys[key_of[i + 2 * ahead]]);
-                prefetch_key(columns.keys[key_of[i + ahead]]);
+                detail::prefetch_key(columns.keys[key_of[i + ahead]]);
             }
             auto& entry = entries[key_of[i]];
             if (!entry) {

@@ -72,7 +72,7 @@ private:
         if (at_ == end_) next_chunk();
     }
     [[gnu::always_inline]] static bool below(Slot& entry, const auto& key) {
-        return key_less((*entry).first, key);
+        return detail::key_less((*entry).first, key);
     }
     void enter(std::size_t index) {
         auto* const first = in_->first_of(twig_, chunk_);

@@ -38,12 +38,12 @@ public:
         const chunk& here = in.chunk_at(at);
         if constexpr (Map::indexed) {
             if (const slot* const guess = here.guess(key)) {
-                prefetch_payload(**guess);
+                detail::prefetch_payload(**guess);
                 at.index = static_cast<std::size_t>(guess - here.data());
                 if ((**guess).first == key) return {const_cast<entry*>(&**guess), at};
             }
         } else if (is_large) {
-            prefetch_slots(here.data(), here.size());
+            detail::prefetch_slots(here.data(), here.size());
         }
         return find_among(here.data(), here.size(), at, key);
     }
@@ -86,17 +86,17 @@ public:
                 if (each->guess != nullptr)
                     containers::prefetch_ends(&**each->guess);
                 else
-                    prefetch_slots(here.data(), here.size());
+                    detail::prefetch_slots(here.data(), here.size());
             }
             for (auto* each = first; each != end; ++each)
-                if (each->guess != nullptr) prefetch_payload(**each->guess);
+                if (each->guess != nullptr) detail::prefetch_payload(**each->guess);
             size_then_ = in.size();
         }
         static place finish(const Map& in, const pending_search& search) {
             const key_type& key = search.wanted->first;
             const chunk& here = in.chunk_at(search.at);
             place at = search.at;
-            if (search.guess != nullptr && key_equal((**search.guess).first, key))
+            if (search.guess != nullptr && detail::key_equal((**search.guess).first, key))
                 at.index = static_cast<std::size_t>(search.guess - here.data());
             else
                 at.index = index_among(here.data(), here.size(), key);
@@ -158,7 +158,7 @@ private:
     [[gnu::always_inline]] static spot find_among(const slot* first, std::size_t n, place at,
                                                   const key_type& key) {
         at.index = index_among(first, n, key);
-        const bool is_there = at.index != n && !key_less(key, (*first[at.index]).first);
+        const bool is_there = at.index != n && !detail::key_less(key, (*first[at.index]).first);
         return {is_there ? const_cast<entry*>(&*first[at.index]) : nullptr, at};
     }
     /// The first of n slots whose key is not below `key`.

@@ -42,7 +42,7 @@ private:
         for (const T* const each : all) items.push_back({*each});
         std::size_t kept = 0;
         std::uint64_t rank = 0;
-        for (const auto& each : sorted_items(items)) {
+        for (const auto& each : detail::sorted_items(items)) {
             const T& element = each.item->first;
             // Elements of different ranks differ, which saves a look at them.
             if (kept == 0 || each.rank != rank || !(*all[kept - 1] == element))

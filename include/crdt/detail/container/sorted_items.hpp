@@ -66,7 +66,7 @@ template <class Items, class Item = typename Items::value_type>
 containers::column<ranked_item<Item>> sorted_items(const Items& items) {
     using key = std::remove_cvref_t<decltype(std::declval<const Item&>().first)>;
     const auto earlier = [](const ranked_item<Item>& a, const ranked_item<Item>& b) {
-        return key_less(a.item->first, b.item->first);
+        return detail::key_less(a.item->first, b.item->first);
     };
     containers::column<ranked_item<Item>> all;
     all.reserve(items.size());
@@ -78,12 +78,12 @@ containers::column<ranked_item<Item>> sorted_items(const Items& items) {
     if (sorted) return all;
     if (all.size() >= 64) { // fewer are not worth the passes
         if constexpr (is_text<key>) {
-            rank_texts(all);
-            sort_by_rank(all);
+            detail::rank_texts(all);
+            detail::sort_by_rank(all);
         } else if constexpr (std::is_integral_v<key> && sizeof(key) <= 8) {
             constexpr std::uint64_t zero = std::is_signed_v<key> ? std::uint64_t{1} << 63U : 0;
             for (auto& each : all) each.rank = zero + static_cast<std::uint64_t>(each.item->first);
-            sort_by_rank(all);
+            detail::sort_by_rank(all);
         }
     }
     for (auto *from = all.begin(), *to = from; from != all.end(); from = to) {

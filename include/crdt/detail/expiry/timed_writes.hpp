@@ -93,7 +93,7 @@ public:
         if (c.max_stamp() < floor_at(horizon_)) return false;
         auto& values = map_access::values(cells_);
         const auto at = values.lower_bound(key);
-        const bool known = at != values.end() && !key_less(key, at->first);
+        const bool known = at != values.end() && !detail::key_less(key, at->first);
         if (known && found != nullptr && c.conflicts(at->second))
             found->conflicting_stamps.push_back(c.max_stamp());
         if (known && !wins(key, c, at)) return false;

@@ -54,15 +54,15 @@ public:
         if (const std::uint32_t number = tail == 0 ? 0 : rest_->index.find(short_hash(key))) {
             const encoded_write& found = (*this)[number - 1];
             containers::prefetch_ends(&found);
-            if (key_equal(found.key(), key)) return &found;
+            if (detail::key_equal(found.key(), key)) return &found;
             const auto other = rest_->collisions.find(std::string(key));
             if (other != rest_->collisions.end()) return &(*this)[other->second];
         }
         const auto is_before = [&](std::size_t i) {
-            return key_less((*this)[tail + i].key(), key);
+            return detail::key_less((*this)[tail + i].key(), key);
         };
         const std::size_t at = tail + partition_place(size() - tail, is_before);
-        return at != size() && key_equal((*this)[at].key(), key) ? &(*this)[at] : nullptr;
+        return at != size() && detail::key_equal((*this)[at].key(), key) ? &(*this)[at] : nullptr;
     }
     /// Calls f(write) for the writes of another table, having prefetched their keys here.
     template <class F>
