@@ -26,7 +26,7 @@ if(TARGET joinery_compat_folders AND joinery_sodium_FOUND AND joinery_zlib_FOUND
   set(codecs joinery::sodium joinery::zlib joinery::zstd)
   target_sources(joinery_compat_folders PRIVATE
     bindings_test.cpp clusters_test.cpp consumers_test.cpp processors_test.cpp services_test.cpp
-    totals_test.cpp)
+    totals_test.cpp waits_test.cpp)
   target_link_libraries(joinery_compat_folders PRIVATE ${codecs})
   target_compile_definitions(joinery_compat_folders PRIVATE JOINERY_HAS_CODEC)
 
@@ -43,7 +43,8 @@ else()
     tests/compat/write_clusters.hpp tests/compat/processors.hpp tests/compat/processors_test.cpp
     tests/compat/write_processors.hpp tests/compat/consumers.hpp tests/compat/consumers_test.cpp
     tests/compat/write_consumers.hpp tests/compat/totals.hpp tests/compat/totals_test.cpp
-    tests/compat/write_totals.hpp)
+    tests/compat/write_totals.hpp tests/compat/waits.hpp tests/compat/waits_test.cpp
+    tests/compat/write_waits.hpp)
 endif()
 
 if(JOINERY_CI)

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// write FOLDER: stores one of everything in a new folder. It compiles with 0.7 and later releases.
+// write FOLDER: stores one of everything in a new folder. It compiles with 0.8 and later releases.
 #include "write_clusters.hpp"
 #include "write_consumers.hpp"
 #include "write_folders.hpp"
@@ -7,6 +7,7 @@
 #include "write_services.hpp"
 #include "write_states.hpp"
 #include "write_totals.hpp"
+#include "write_waits.hpp"
 
 #include <filesystem>
 #include <iostream>
@@ -23,5 +24,6 @@ int main(int argc, char** argv) {
     compat::processors_writer::write(argv[1]);
     compat::consumers_writer::write(argv[1]);
     compat::totals_writer::write(argv[1]);
+    compat::waits_writer::write(argv[1]);
     return 0;
 }
