@@ -3,6 +3,7 @@
 
 #include "../../../containers/aside.hpp"
 #include "../../../containers/column.hpp"
+#include "../../../containers/prefetch.hpp"
 #include "../value/element_hash.hpp"
 
 #include <algorithm>
@@ -26,6 +27,10 @@ public:
     Entry* find(const K& key) const {
         Entry* const hinted = find_in(all_, key);
         return hinted != nullptr || !former_ ? hinted : find_in(former_->places, key);
+    }
+    /// Starts to load what note() will need for this key.
+    void prefetch(const K& key) const {
+        if (!all_.empty()) containers::prefetch_lines(&all_[slot_of(all_, key)]);
     }
     void note(Entry* entry) noexcept {
         if (all_.empty()) return;

@@ -120,6 +120,8 @@ private:
                 __builtin_prefetch(&entries[key_of[i + 2 * ahead]]);
                 __builtin_prefetch(&columns.keys[key_of[i + 2 * ahead]]);
                 detail::prefetch_key(columns.keys[key_of[i + ahead]]);
+                if (const std::size_t soon = key_of[i + ahead / 2]; !entries[soon])
+                    loaded.hints_.prefetch(columns.keys[soon]);
             }
             auto& entry = entries[key_of[i]];
             if (!entry) {
