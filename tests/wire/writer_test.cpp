@@ -59,7 +59,7 @@ TEST_CASE("a varint of any width has seven bits in each byte, and is read back")
             bytes expected(wire::max_varint);
             expected.resize(wire::store_varint(expected.data(), value));
             wire::writer w;
-            w.varint(value);
+            wire::detail::put_long_varint(w, value);
             CHECK(w.take() == expected);
             wire::reader r(expected);
             CHECK(r.varint() == value);

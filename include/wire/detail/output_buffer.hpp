@@ -39,13 +39,13 @@ public:
     std::byte* data() noexcept { return data_; }
     const std::byte* data() const noexcept { return data_; }
 
-    /// Where up to n more bytes can be written; advance() then adds them. Precondition if it is
+    /// Where up to n more bytes can be written; end_at() then adds them. Precondition if it is
     /// counting: n is no more than a number takes.
     [[gnu::always_inline]] std::byte* room_for(std::size_t n) {
         if (size_ + n <= room_) return data_ + size_;
         return is_counting_ ? data_ : enlarge(n);
     }
-    [[gnu::always_inline]] void advance(std::size_t n) noexcept { size_ += n; }
+    [[gnu::always_inline]] void end_at(std::size_t size) noexcept { size_ = size; }
     /// Both at once, for bytes that are all written.
     [[gnu::always_inline]] std::byte* claim(std::size_t n) {
         std::byte* const place = room_for(n);
