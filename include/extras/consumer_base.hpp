@@ -82,7 +82,8 @@ public:
     void read_everywhere(std::string name, Source& source,
                          std::function<void(const stream::message&)> on_message, Options options) {
         std::unique_ptr<detail::source_port> port = detail::make_source_port(source);
-        loop_->read_everywhere(std::move(name), std::move(port), std::move(on_message), options);
+        const broadcast_options& how = options;
+        loop_->read_everywhere(std::move(name), std::move(port), std::move(on_message), how);
         connect(source);
     }
 
