@@ -245,7 +245,7 @@ TEST_CASE("engines replay the recorded datagrams and counters") {
         run.pass(10s);
         all = wire::mix(all, run.trace());
     }
-    CHECK_MESSAGE(all == 15637123213236174645U, "see Recorded runs in tests/README.md");
+    CHECK_MESSAGE(all == 3374441818971592757U, "see Recorded runs in tests/README.md");
 }
 
 TEST_CASE("a busy cluster in three zones with small caps agrees, and replays as recorded") {

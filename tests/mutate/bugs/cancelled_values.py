@@ -6,7 +6,7 @@ from subject import Edit, UnitTests
 CAUSAL, STATE = "crdt/detail/causal/join_by_dot", "gossip/detail/state/indexed_state"
 
 BUGS: dict[str, list[Edit]] = {
-    "merge_revives": [(CAUSAL, "if (context_.contains(d)) return false;", "if (!BUG) @")],
+    "merge_revives": [(CAUSAL, "if (seen_.contains(d)) return false;", "if (!BUG) @")],
     "watch_misses_early_remove": [
         (STATE, "if (made.grew) watched.commit(", "if (!BUG || made.changed != 0) @")
     ],
