@@ -5,7 +5,7 @@
 # untracked ones too. Fails if git cannot tell, as in a shallow clone; the caller then checks all.
 set -e
 last_release=021e3209
-last_linted=377dca87
+last_linted=14f95cb2
 
 base=$last_release
 if [ "$1" = --since-lint ]; then base=$last_linted; fi
