@@ -20,6 +20,9 @@ function(run name)
   add_test(NAME ${PLATFORM}.${name} COMMAND ${ARGN})
   set_tests_properties(${PLATFORM}.${name} PROPERTIES TIMEOUT 900 PROCESSORS 2 SKIP_RETURN_CODE 77
     FAIL_REGULAR_EXPRESSION "test cases: +0 \\|")
+  if(WIN32) # two runs of Wine race to create its prefix and its server's folder
+    set_tests_properties(${PLATFORM}.${name} PROPERTIES RESOURCE_LOCK wine)
+  endif()
 endfunction()
 
 # test_program(<name> <file in tests/>...): the files are one unit, which compiles soonest.
