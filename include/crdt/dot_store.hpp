@@ -29,10 +29,16 @@ namespace joinery::crdt {
 namespace detail {
 struct differing_dots;
 struct store_shortcuts;
+
+/// drop() that undoes a put(), which has left room for it.
+template <class Store>
+void take_back(Store& store, const dot& d) noexcept {
+    store.drop(d);
+}
 } // namespace detail
 
 /// What a store of live dots brings, so that one causal join serves all: dot_set, dot_fun, dot_map.
-/// put and replace throw with the store as it was, drop does not throw.
+/// put and replace throw with the store as it was; so does drop, but only in a sequence.
 /// A view is what stands under a dot: keys and payload, by reference; an entry is the dots under
 /// equal keys. `columns` are the views of many dots as they come off the wire.
 template <class S>
@@ -168,12 +174,13 @@ public:
         const auto [to, fresh] = make(*v.key);
         try {
             to->second.put(d, v.below);
+            from->second.drop(d);
         } catch (...) {
+            if (to->second.holds(d)) detail::take_back(to->second, d);
             if (fresh) drop(to);
             throw;
         }
         slot->second = to;
-        from->second.drop(d);
         if (from->second.dot_count() == 0) drop(from);
     }
     /// Precondition: d is held.
@@ -331,8 +338,8 @@ private:
     }
     void drop_at(const typename index_map::spot& found) {
         const auto [d, here] = *found.entry;
+        here->second.drop(d); // first what may fail
         index_.erase(found);
-        here->second.drop(d);
         if (here->second.dot_count() == 0) drop(here);
     }
     void drop(place here) {
@@ -422,7 +429,7 @@ private:
                 unknown = d;
                 all = false;
             });
-            if (!all) store.drop(unknown);
+            if (!all) detail::take_back(store, unknown);
         }
         const auto lost = [&] {
             return std::find_if(index_.begin(), index_.end(), [&](const auto& item) {

@@ -127,4 +127,36 @@ TEST_CASE("a map stays sound if memory runs out while a text's dot gets another 
     }
 }
 
+TEST_CASE("a map stays sound if memory runs out while a merge splits a run of a text") {
+    using texts = crdt::or_map<std::uint64_t, crdt::text>;
+    const auto typed = [](std::uint64_t key) {
+        texts map;
+        map.update(self, key, [](auto& its, auto id) { return its.insert(id, 0, "abcde"); });
+        return map;
+    };
+    const auto check = [](const texts& before, const texts& theirs) {
+        texts expected = before;
+        expected.merge(theirs);
+        bool has_failed = true;
+        for (std::size_t n = 0; has_failed; ++n) {
+            INFO(n, " allocations");
+            texts mine = before; // a copy has no spare room
+            has_failed = runs_out(mine, n, [&](texts& its) { its.merge(theirs); });
+            std::size_t characters = 0;
+            for (const auto& [key, value] : mine) characters += value.dot_count();
+            REQUIRE(crdt::detail::causal_access::live(mine).dot_count() == characters);
+            mine.merge(theirs);
+            CHECK(mine == expected);
+        }
+    };
+    const auto erase_middle = [](auto& its, auto id) { return its.erase(id, 2, 1); };
+    check(typed(1), typed(1).update(self, 1, erase_middle));
+
+    // A dot that was used twice moves to the greater key.
+    texts other;
+    other.update(self, 2, [](auto& its, auto id) { return its.insert(id, 0, "ab"); });
+    check(typed(1),
+          other.update(self, 2, [](auto& its, auto id) { return its.insert(id, 2, "c"); }));
+}
+
 } // namespace allocations_test

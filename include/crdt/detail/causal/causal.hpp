@@ -351,7 +351,7 @@ private:
             return join();
         } catch (...) { // memory ran out: what was put so far lies outside of the context
             theirs.for_each([&](const dot& d, const auto&) {
-                if (store_.holds(d) && !context_.contains(d)) store_.drop(d);
+                if (store_.holds(d) && !context_.contains(d)) detail::take_back(store_, d);
             });
             throw;
         }

@@ -13,6 +13,7 @@ namespace joinery::crdt::detail {
 ///
 /// Invariant  whatever asks for memory comes before the context is merged, and what is cancelled is
 ///            dropped after that, so that there is either nothing to undo or nothing left to fail.
+///            Only a sequence may fail to drop an element, which then stays until the next merge.
 template <class Store>
 class join_by_dot {
 public:

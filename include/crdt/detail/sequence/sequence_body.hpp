@@ -143,6 +143,12 @@ public:
         leaves_.make_room(hint_, n);
         leaves_.expect_hole(hint_);
     }
+    /// drop() of one element without make_room(). If memory runs out, nothing has changed.
+    void drop_one(const sequence_place& place) {
+        hint(gap_before(place));
+        leaves_.make_room_to_erase(hint_);
+        drop(place, 1);
+    }
 
     /// The elements of one run that follow a gap, and their number.
     std::pair<piece, std::size_t> run_behind(const gap& at) const {

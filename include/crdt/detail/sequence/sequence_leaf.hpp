@@ -147,6 +147,10 @@ public:
             runs_.reserve((std::max)(runs_.size() + more, 2 * runs_.size()));
     }
 
+    /// Room for erasing the element behind a gap, and only if that splits a run.
+    void make_room_to_erase(const gap& at) {
+        if (at.in != 0 && at.in + 1 < runs_[at.run].count) make_room(1);
+    }
     /// Room for one more of several erasures that follow each other; each may split a run.
     void expect_hole() { make_room(4 + ++holes_); }
 

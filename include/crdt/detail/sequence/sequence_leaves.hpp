@@ -164,6 +164,7 @@ public:
         all_[at.leaf]->expect_hole();
         ++holes_;
     }
+    void make_room_to_erase(const gap& at) { all_[at.leaf]->make_room_to_erase(at.in); }
     void made_hole() noexcept { holes_ -= holes_ != 0 ? 1 : 0; }
 
     /// Takes out n elements behind a gap, which stays where they were.

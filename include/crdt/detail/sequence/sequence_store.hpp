@@ -76,10 +76,10 @@ public:
         drop(d);
         put_run(v.below.place, Items::view(made), 1);
     }
-    /// Precondition: d is held.
+    /// Precondition: d is held. If memory runs out for splitting a run, nothing has changed.
     void drop(const dot& d) {
         if (!body_ && lone_.drop_end(place_of(d).index)) return;
-        grown().drop(place_of(d), 1);
+        grown().drop_one(place_of(d));
         if (body_->size() == 0) body_.reset();
     }
 
