@@ -131,7 +131,8 @@ int main(int argc, char** argv) try {
         stream.handshake(ssl::stream_base::client);
     }
 
-    std::random_device random; // an engine stores nothing, so each start is a new incarnation
+    std::random_device entropy; // an engine stores nothing, so each start is a new incarnation
+    const auto random = [&] { return std::uniform_int_distribution<std::uint64_t>()(entropy); };
     set_engine engine({.name = role, .incarnation = random(), .seeds = {"peer"}}, random());
     engine.update([&](auto& items, auto me) { return items.add(me, item); });
     run(engine, stream, io);

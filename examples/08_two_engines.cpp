@@ -61,7 +61,8 @@ struct cluster {
 
     gossip::engine<cart>& start(gossip::config config) {
         // A new replica id at each start.
-        config.incarnation = std::random_device{}();
+        std::random_device entropy;
+        config.incarnation = std::uniform_int_distribution<std::uint64_t>()(entropy);
         const std::uint64_t random_seed = engines.size(); // fixed, so that every run is the same
         return engines.try_emplace(config.name, config, random_seed).first->second;
     }

@@ -5,7 +5,7 @@
   <modelVersion>4.0.0</modelVersion>
   <groupId>joinery</groupId>
   <artifactId>joinery-flink</artifactId>
-  <version>0.8.0</version>
+  <version>0.9.0</version>
   <name>Joinery for Flink</name>
   <description>Runs a C++ job of Joinery as an operator of Apache Flink.</description>
   <licenses>

@@ -18,9 +18,10 @@ gossip::config config_of(const std::string& address, const std::vector<std::stri
     gossip::config made;
     made.name = made.address = address;
     made.seeds = seeds;
-    std::random_device random;
-    made.incarnation = random(); // a new replica id at each start
-    for (std::byte& each : made.entropy) each = static_cast<std::byte>(random());
+    std::random_device entropy;
+    std::uniform_int_distribution<std::uint64_t> random;
+    made.incarnation = random(entropy); // a new replica id at each start
+    for (std::byte& each : made.entropy) each = static_cast<std::byte>(random(entropy));
     return made;
 }
 

@@ -18,7 +18,6 @@ namespace wire = joinery::wire;
 
 struct surroundings : docs_test::own_folder {
     std::array<std::byte, 32> secret{};
-    std::random_device random;
 };
 
 #if __has_include("merkle_examples.inc")

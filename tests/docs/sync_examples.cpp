@@ -22,7 +22,6 @@ namespace wire = joinery::wire;
 struct surroundings : docs_test::own_folder {
     using list = crdt::or_set<std::string>;
 
-    std::random_device random;
     gossip::document<list> phone, server;
     std::vector<std::byte> body = phone.message(list().add({1}, "eggs"));
     bool may_write = true;

@@ -21,11 +21,12 @@ ask("${PREFIX}" "0.5" "-- joinery ")
 ask("${PREFIX}" "0.6" "-- joinery ")
 ask("${PREFIX}" "0.7" "-- joinery ")
 ask("${PREFIX}" "0.8" "-- joinery ")
+ask("${PREFIX}" "0.9" "-- joinery ")
 ask("${PREFIX}" "99.0" "compatible with requested version")
 ask("${PREFIX}" "0.1;COMPONENTS;crdts" "no component 'crdts'. It has: containers wire crdt")
 
 # What asks for 0.1 takes every later release.
-foreach(version 0.9.0 1.0.0)
+foreach(version 0.10.0 1.0.0)
   set(later "${BUILD}/${version}")
   file(COPY "${PREFIX}/" DESTINATION "${later}" PATTERN include EXCLUDE)
   set(file "${later}/share/cmake/joinery/joinery-config-version.cmake")

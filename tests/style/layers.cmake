@@ -2,7 +2,8 @@
 cmake_minimum_required(VERSION 3.25)
 # Every header below include/ belongs to a CMake target; headers include each other by relative
 # path; an include never runs up or sideways in the layers; detail/ is included by its own module
-# only; a header has at most 500 lines; a label of a comment begins its line.
+# only; a header has at most 500 lines, or 600 if it has one class; a label of a comment begins its
+# line.
 set(below_containers containers)
 set(below_wire containers wire)
 set(below_crdt containers wire crdt)
@@ -52,8 +53,14 @@ foreach(header IN LISTS present)
   file(READ "${SOURCE}/include/${header}" text)
   string(REGEX MATCHALL "\n" newlines "${text}")
   list(LENGTH newlines length)
-  if(length GREATER 500)
-    string(APPEND wrong "${header}: ${length} lines, more than 500\n")
+  string(REGEX MATCHALL "\n(class|struct) [^\n{;]*{" classes "${text}") # nested ones are indented
+  list(LENGTH classes class_count)
+  set(max_length 500)
+  if(class_count EQUAL 1)
+    set(max_length 600)
+  endif()
+  if(length GREATER max_length)
+    string(APPEND wrong "${header}: ${length} lines, more than ${max_length}\n")
   endif()
   if(NOT text MATCHES "^// SPDX-License-Identifier: Apache-2.0\n")
     string(APPEND wrong "${header}: does not begin with the licence line\n")

@@ -15,7 +15,7 @@ from comparison import Run
 # Paths are relative to the checkout, which is the working directory.
 SOURCES = Path("bench/gossip/matrix")
 BUILD = Path("build/matrix")
-COMMITS = {"0.5": "1e6d69e7", "0.6": "c20d7678", "0.7": "021e3209"}
+COMMITS = {"0.5": "1e6d69e7", "0.6": "c20d7678", "0.7": "021e3209", "0.8": "3d164b33"}
 
 
 class UsageError(Exception):
