@@ -14,7 +14,8 @@ namespace joinery::storage {
 ///
 ///     read_all  every record, in any order; called once, before any write. What it returns is
 ///               durable. A record whose bytes cannot be had is listed with `readable` false. If
-///               the list itself may be incomplete, it throws store_failure.
+///               the list itself may be incomplete, it throws store_failure. Note that a sync does
+///               not make bytes durable whose earlier sync has failed: see record_files.hpp.
 ///     perform   does a batch of writes and returns a result for each, in their order. A batch has
 ///               at most one write of a record, so the writes may be done in any order, in parallel
 ///               or in one transaction. A result that is ok() is durable. An exception fails all.

@@ -43,7 +43,7 @@ void make_folders(Files& files, const std::filesystem::path& folder) {
     for (const auto& each : above) {
         const std::filesystem::path parent = each.has_parent_path() ? each.parent_path() : ".";
         const int handle = files.open(parent / ".");
-        if (handle == -EACCES) continue; // not ours, and not new
+        if (handle == -EACCES || handle == -EPERM) continue; // not ours, and not new
         const int result = open_file<Files>(files, handle, parent).sync();
         if (!is_unsupported(result)) succeed(result, "sync", parent);
     }

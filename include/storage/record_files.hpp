@@ -20,6 +20,10 @@ namespace joinery::storage {
 ///     append     a file to write at its end; -ENOENT if there is none
 ///     truncate   takes away what is beyond a size
 ///     born       nanoseconds of the file's birth; 0 if the file system does not know
+///
+/// It also needs this call if bytes whose sync has failed stay readable, as they do on Linux:
+///
+///     drop_cached_pages   the next reads of a synced file come from the disk
 template <class F>
 concept record_file_system =
     file_system<F> && requires(F& files, int handle, const std::filesystem::path& path) {
@@ -54,6 +58,11 @@ public:
 #else
         static_cast<void>(handle);
         return 0;
+#endif
+    }
+    void drop_cached_pages([[maybe_unused]] int handle) {
+#ifdef __linux__
+        ::posix_fadvise(handle, 0, 0, POSIX_FADV_DONTNEED);
 #endif
     }
     int lock(const std::filesystem::path& folder) {

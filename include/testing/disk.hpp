@@ -324,6 +324,10 @@ public:
         const auto at = disk_->handles_.find(handle);
         return at == disk_->handles_.end() ? 0 : at->second.to;
     }
+    void drop_cached_pages(int handle) {
+        const auto at = disk_->handles_.find(handle);
+        if (at != disk_->handles_.end()) disk_->nodes_.at(at->second.to).file.drop_cached_pages();
+    }
     int sync(int handle) {
         if (disk_->stops()) return -EIO;
         const auto at = disk_->handles_.find(handle);

@@ -97,6 +97,14 @@ struct powered : storage::basic_file_backend<testing::disk_files> {
     static bool is_locked() { return false; }
 };
 
+auto open_on(testing::disk& disk) {
+    return storage::basic_file_backend("/app/data", 1000, disk.files());
+}
+bool append_ones(auto& backend) {
+    const storage::store_request write{1, kind::append, "log", std::vector(20, std::byte{1})};
+    return backend.perform({&write, 1}).at(0).ok();
+}
+
 // Takes a lock as release 0.2 does.
 class old_lock {
 public:
@@ -176,6 +184,46 @@ TEST_CASE("No append to a new file succeeds before its name is synced") {
     *files.is_stuck = false;
     CHECK(append(4));
     CHECK(std::filesystem::file_size(place.path() / "log") == 4);
+}
+
+TEST_CASE("A record survives a power failure although the start that made its folder was killed") {
+    for (std::uint64_t seed = 0; seed < 140; ++seed) {
+        CAPTURE(seed);
+        testing::disk disk(seed);
+        disk.stop_after(1 + seed % 10);
+        try {
+            open_on(disk);
+        } catch (const storage::store_failure&) {
+        }
+        disk.kill(1);
+        {
+            auto backend = open_on(disk);
+            backend.read_all();
+            REQUIRE(append_ones(backend));
+        }
+        disk.cut_power();
+        CHECK(open_on(disk).read_all().size() == 1);
+    }
+}
+
+TEST_CASE("What read_all returns is durable, although an earlier process failed to sync it") {
+    for (std::uint64_t seed = 0; seed < 140; ++seed) {
+        CAPTURE(seed);
+        testing::disk disk(seed);
+        {
+            auto backend = open_on(disk);
+            backend.read_all();
+            REQUIRE(append_ones(backend));
+            disk.faults.sync_errors = 1000;
+            disk.stop_after(1 + seed % 7);
+            REQUIRE_FALSE(append_ones(backend));
+        }
+        disk.faults = {};
+        disk.kill(1);
+        const auto found = open_on(disk).read_all().at(0).bytes;
+        disk.cut_power();
+        CHECK(open_on(disk).read_all().at(0).bytes == found);
+    }
 }
 
 TEST_CASE_FIXTURE(open_log, "An append is one write and one sync of an open file") {

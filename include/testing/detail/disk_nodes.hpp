@@ -48,6 +48,11 @@ public:
         write_some(chance);
         clean_ = now_.size();
     }
+    /// What the system believes to be on the disk is read from there.
+    void drop_cached_pages() {
+        for (std::size_t at = 0; at < clean_; ++at)
+            now_[at] = at < stored_.size() ? stored_[at] : std::byte{0};
+    }
     void cut_power(gossip::random& chance, outage_damage& done) {
         const std::size_t before = stored_.size();
         if (clean_ < now_.size()) write_some(chance);

@@ -6,6 +6,8 @@
 #include <crdt/or_set.hpp>
 #include <gossip/detail/durable/log_file.hpp>
 #include <gossip/replica.hpp>
+#include <storage/file_backend.hpp>
+#include <testing/disk.hpp>
 #include <testing/network.hpp>
 #include <wire/error.hpp>
 
@@ -70,6 +72,25 @@ std::string why(replica& of) {
         if (each.kind == event_kind::new_incarnation) text = each.names.at(0);
     return text;
 }
+
+// One run of a replica whose files are on a simulated disk.
+struct process {
+    joinery::storage::basic_file_backend<testing::disk_files> files;
+    replica at;
+
+    process(testing::disk& disk, std::uint64_t start)
+        : files("/data", 1 << 20, disk.files()), at(identity_of("anna", start, files.read_all())) {}
+    bool stores(const std::string& text) {
+        write(at, text);
+        bool is_stored = true;
+        while (const auto request = at.poll_store()) {
+            const auto result = files.perform({&*request, 1}).at(0);
+            joinery::storage::tell(at, result);
+            is_stored = is_stored && result.ok();
+        }
+        return is_stored;
+    }
+};
 
 // A network of replicas, each with a disk that syncs at once.
 struct office {
@@ -382,6 +403,27 @@ TEST_CASE("a log with any changed byte gives a new id, and is never erased") {
         CHECK(third.state() == again.state());
         CHECK(store.disk.contains(whole[1].name));
         CHECK(count_of(take_events(third), event_kind::store_damaged) == 1);
+    }
+}
+
+TEST_CASE("A stored update survives a power failure after an earlier run has failed to sync") {
+    for (std::uint64_t seed = 0; seed < 70; ++seed) {
+        CAPTURE(seed);
+        testing::disk disk(seed);
+        {
+            process first(disk, 1);
+            REQUIRE(first.stores("before"));
+            disk.faults.sync_errors = 1000;
+            disk.stop_after(1 + seed % 7);
+            REQUIRE_FALSE(first.stores("in doubt"));
+        }
+        disk.faults = {};
+        disk.kill(1);
+        REQUIRE(process(disk, 2).stores("after"));
+        disk.cut_power();
+        const process last(disk, 3);
+        CHECK(last.at.state().contains("before"));
+        CHECK(last.at.state().contains("after"));
     }
 }
 

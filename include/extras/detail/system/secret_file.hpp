@@ -70,7 +70,7 @@ private:
 
     void make() {
         const std::filesystem::path folder = path_.has_parent_path() ? path_.parent_path() : ".";
-        if (files_.exists(folder) == 0) stream::make_folders(files_, folder);
+        stream::make_folders(files_, folder);
         // A random name, as processes in two containers may have the same pid.
         std::uint64_t chance = 0;
         std::memcpy(&chance, random_bytes().data(), sizeof chance);
