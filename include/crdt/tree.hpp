@@ -80,6 +80,11 @@ public:
     void for_each(F f) const {
         for (const auto& [node, above] : value()) f(node, above);
     }
+    /// Calls f(node) for each node that was moved or erased, hidden ones included.
+    template <class F>
+    void for_each_written(F f) const {
+        moves_.for_each_written(f);
+    }
     /// The top and each node of the tree, with their children in order.
     std::map<parent_type, std::vector<Node>> children() const {
         std::map<parent_type, std::vector<Node>> below, shown;

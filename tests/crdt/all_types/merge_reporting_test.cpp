@@ -4,6 +4,7 @@
 #include "../support/row_steps.hpp"
 
 #include <crdt.hpp>
+#include <crdt/affected_keys.hpp>
 #include <crdt/print.hpp>
 
 #include <doctest/doctest.h>
@@ -11,6 +12,7 @@
 #include <array>
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 
 namespace merge_reporting_test {
@@ -49,8 +51,11 @@ TEST_CASE_TEMPLATE("what a merge reports makes the new value of the old one", L,
             L& to = sides[1 - from];
             const L joined = crdt::join(to, sent);
             auto view = shown(to);
+            const std::set<string> affected = crdt::affected_keys(to, sent);
+            CHECK(crdt::affected_keys(joined, sent).empty());
             crdt::merge_reporting(to, sent, [&](crdt::change_kind kind, const string& key) {
                 CHECK((view.erase(key) == 0) == (kind == crdt::change_kind::added));
+                CHECK(affected.contains(key));
                 if (kind != crdt::change_kind::removed) view[key] = shown(to).at(key);
             });
             REQUIRE(to == joined);

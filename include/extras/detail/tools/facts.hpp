@@ -91,14 +91,14 @@ private:
             add_dots(path, x);
         } else if constexpr (requires { x.registers(); }) {
             add_events(path, x);
+        } else if constexpr (requires { typename T::parent_type; }) {
+            using parent = typename T::parent_type;
+            add(path, recoded<crdt::lww_map<typename parent::value_type, parent>>(x));
         } else if constexpr (requires { x.for_each_written([](const auto&) {}); }) {
             x.for_each_written(
                 [&](const auto& key) { add_written(below(path, own(key)), x, key); });
             if constexpr (requires { x.horizon(); })
                 if (x.horizon() != 0) found.push_back({path, "horizon " + time_of(x.horizon())});
-        } else if constexpr (requires { typename T::parent_type; }) {
-            using parent = typename T::parent_type;
-            add(path, recoded<crdt::lww_map<typename parent::value_type, parent>>(x));
         } else if constexpr (requires { x.writer(), x.stamp(), x.value(); }) {
             found.push_back({path, in_terms(x.value()), x.writer(), x.stamp()});
         } else if constexpr (requires { slots_of(x); }) {
