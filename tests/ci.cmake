@@ -31,8 +31,9 @@ set(sampled_tests
   gossip/channel gossip/handover gossip/scenarios_data gossip/session gossip/tree gossip/trust_model
   # lifetimes: failed allocations, and callbacks that destroy their handles
   crdt/scattered gossip/watch
-  # a schedule each of engine, replica and sync
-  gossip/busy_schedules gossip/replica_runs gossip/sync_schedules)
+  # a schedule each of engine, replica, stored document and sync
+  gossip/busy_schedules gossip/replica_runs gossip/stored_schedules
+  gossip/sync_schedules)
 
 # joinery_is_short(<variable> <module>/<name>): whether the sanitizers run all its cases. Those that
 # modules.cmake keeps from the sanitizers count as long.

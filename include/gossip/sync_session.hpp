@@ -19,8 +19,8 @@ namespace joinery::gossip {
 ///
 /// State      the request that awaits its reply, and what is left to compare, fetch and upload.
 /// Invariant  both documents may change between any two calls, and the session may be dropped.
-/// Cost       one round trip if the documents are equal, and four for a few changes. Bytes grow
-///            with the difference and with the causal context.
+/// Cost       one round trip if the documents are equal, and four to six for a few changes.
+///            Bytes grow with the difference and with the causal context.
 /// Source     docs/internals/sync-protocol.md.
 template <crdt::replicated State>
 class sync_session {

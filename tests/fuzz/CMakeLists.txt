@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # What fails when memory runs out, with every compiler.
-set(names memory growth peer_memory channel_memory)
+set(names memory growth peer_memory channel_memory stored_memory)
 if(JOINERY_ALL_TESTS) # these take longest to compile
   list(APPEND names merge_memory stream_memory multiples)
 endif()
@@ -103,7 +103,7 @@ foreach(family wire counters sets maps registers causal logs sequences stream go
 endforeach()
 
 foreach(name receive repair transfer sweep files members recovery trace channel shard_node
-    checkpointer journal compression bundle)
+    checkpointer journal compression bundle stored_document)
   joinery_fuzz_target(engines ${name})
 endforeach()
 

@@ -14,6 +14,7 @@
 #include <wire/json.hpp>
 
 #include "../golden/family.hpp"
+#include "../gossip/support/stored_sample.hpp"
 #include "../stream/support/journal_keeper.hpp"
 #include "engines.hpp"
 #include "sync_scene.hpp"
@@ -350,6 +351,20 @@ void write_sync(folder requests, folder replies) {
     }
 }
 
+// The entries of a real record, without their frames.
+void write_stored_document(folder to) {
+    namespace gossip = joinery::gossip;
+    for (const bool is_compacted : {false, true}) {
+        const auto record = stored_notes::sample_place(is_compacted).records.at("document");
+        fuzz::bytes seed{std::byte{0}};
+        gossip::log_file(1).read(record, [&](auto, fuzz::view body) { append_part(seed, body); });
+        to.add(seed);
+        seed = record;
+        seed.insert(seed.begin(), std::byte{1});
+        to.add(seed);
+    }
+}
+
 } // namespace
 
 int main(int argc, char** argv) {
@@ -365,6 +380,7 @@ int main(int argc, char** argv) {
         write_sweep(folder(root / "sweep"));
         write_transfer(folder(root / "transfer"));
         write_sync(folder(root / "sync_server"), folder(root / "sync_client"));
+        write_stored_document(folder(root / "stored_document"));
         write_members(folder(root / "members"));
         folder(root / "recovery").add({std::byte{1}, std::byte{1}, std::byte{0}, std::byte{4}});
         write_shards(folder(root / "shard_node"));

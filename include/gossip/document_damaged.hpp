@@ -1,0 +1,15 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../storage/store_failure.hpp"
+
+namespace joinery::gossip {
+
+/// The record of a stored_document fails its checksums, and has been left as it is. To recover,
+/// move the folder aside, open an empty one, and sync.
+class document_damaged : public storage::store_failure {
+public:
+    using store_failure::store_failure;
+};
+
+} // namespace joinery::gossip
