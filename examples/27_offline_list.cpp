@@ -1,14 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 // A shopping list that is edited offline and synced over HTTP; see docs/core/sync.md.
 #include <joinery/crdt/or_set.hpp>
-#include <joinery/gossip/sync.hpp>
-#include <joinery/wire.hpp>
+#include <joinery/gossip/stored_document.hpp>
+#include <joinery/storage/file_backend.hpp>
 
-#include <fcntl.h>
 #include <httplib.h>
-#include <unistd.h>
 
-#include <filesystem>
 #include <fstream>
 #include <iostream>
 #include <mutex>
@@ -17,55 +14,25 @@
 
 using namespace joinery;
 using list = crdt::or_set<std::string>;
-using std::filesystem::path;
-
-struct state_file {
-    BOOST_HANA_DEFINE_STRUCT(state_file, (std::uint64_t, incarnation), (std::uint64_t, saves),
-                             (list, items));
-};
+using document = gossip::stored_document<list>;
 
 auto as_bytes(const std::string& text) { return std::as_bytes(std::span(text)); }
 std::string as_text(const std::vector<std::byte>& bytes) {
     return {reinterpret_cast<const char*>(bytes.data()), bytes.size()};
 }
 
-template <class T>
-std::optional<T> load(const path& file) {
-    if (!exists(file)) return std::nullopt;
-    std::ifstream in(file, std::ios::binary);
-    return wire::decode<T>(as_bytes({std::istreambuf_iterator<char>(in), {}}));
-}
-void flush_to_disk(const path& file) {
-    const int fd = ::open(file.c_str(), O_RDONLY);
-    const bool is_flushed = ::fsync(fd) == 0;
-    if (::close(fd) != 0 || !is_flushed) throw std::runtime_error("cannot flush " + file.string());
-}
-void store(const path& file, const auto& value) {
-    const path next = file.string() + ".next";
-    if (!(std::ofstream(next, std::ios::binary) << as_text(wire::encode(value)) << std::flush))
-        throw std::runtime_error("cannot write " + next.string());
-    flush_to_disk(next);
-    rename(next, file);
-    flush_to_disk(absolute(file).parent_path());
-}
-
-void serve(const path& file, int port) {
-    gossip::document<list> doc(load<list>(file).value_or(list{}));
-    const auto save = [&](const list& news) { // before the client hears that it has arrived
-        store(file, crdt::join(doc.state(), news));
-        return true;
-    };
+void serve(document& doc, int port) {
     std::mutex mutex;
     httplib::Server http;
     http.set_payload_max_length(1 << 20);
     http.Post("/sync", [&](const httplib::Request& request, httplib::Response& response) {
         const std::lock_guard lock(mutex);
-        response.body = as_text(doc.answer(as_bytes(request.body), save));
+        response.body = as_text(doc.answer(as_bytes(request.body)));
     });
     if (!http.listen("127.0.0.1", port)) throw std::runtime_error("cannot listen on that port");
 }
 
-bool sync_with(gossip::document<list>& doc, int port, std::uint64_t seed) {
+bool sync_with(document& doc, int port) {
     httplib::Client http("127.0.0.1", port);
     const auto post = [&](const std::vector<std::byte>& request) {
         for (int attempt = 0; attempt < 25; ++attempt) { // a request is safe to repeat
@@ -75,42 +42,42 @@ bool sync_with(gossip::document<list>& doc, int port, std::uint64_t seed) {
         }
         throw std::runtime_error("the server does not answer");
     };
-    gossip::sync_session session(doc, seed);
+    auto session = doc.sync();
     while (const auto request = session.request()) session.receive(as_bytes(post(*request)));
     if (session.status() != gossip::sync_status::done) std::cerr << session.reason() << '\n';
     return session.status() == gossip::sync_status::done;
 }
 
-int run(const path& file, const path& lease_file, std::string_view verb, const std::string& what) {
-    std::random_device entropy;
-    std::uniform_int_distribution<std::uint64_t> random;
-    const state_file stored = load<state_file>(file).value_or(state_file{});
-    std::optional<crdt::lease> lease = load<crdt::lease>(lease_file);
-    if (lease && lease->incarnation != stored.incarnation) lease.reset();
-    const auto incarnation = crdt::next_incarnation(lease, stored.saves, random(entropy));
-    const auto me = crdt::replica_id::of("device", incarnation);
-
-    gossip::document<list> doc(stored.items);
-    if (verb == "add") doc.update(me, [&](list& all, auto id) { return all.add(id, what); });
-    if (verb == "remove") doc.update(me, [&](list& all, auto id) { return all.remove(id, what); });
-    const bool has_failed = verb == "sync" && !sync_with(doc, std::stoi(what), random(entropy));
-
-    // The lease is always clean, because no edit is sent before it is saved.
-    store(lease_file, crdt::lease{incarnation, true, stored.saves + 1});
-    store(file, state_file{incarnation, stored.saves + 1, doc.state()});
-    for (const std::string& item : doc.state().elements()) std::cout << item << '\n';
-    return has_failed ? 1 : 0;
+struct device_file { // up to release 0.8, FILE held this on a device, and a list on the server
+    BOOST_HANA_DEFINE_STRUCT(device_file, (std::uint64_t, incarnation), (std::uint64_t, saves),
+                             (list, items));
+};
+void import_file(document& doc, const std::string& file, bool is_server) {
+    if (!std::filesystem::exists(file)) return;
+    std::ifstream in(file, std::ios::binary);
+    const std::string bytes(std::istreambuf_iterator<char>(in), {});
+    doc.merge(is_server ? wire::decode<list>(as_bytes(bytes))
+                        : wire::decode<device_file>(as_bytes(bytes)).items);
 }
 
 int main(int argc, char** argv) try {
-    const std::string_view verb = argc > 3 ? argv[argc - 2] : "";
-    if (argc == 4 && verb == "serve")
-        serve(argv[1], std::stoi(argv[3]));
-    else if (argc == 5 && (verb == "add" || verb == "remove" || verb == "sync"))
-        return run(argv[1], argv[2], verb, argv[4]);
-    else
+    const std::string verb = argc > 3 ? argv[argc - 2] : "";
+    const bool is_server = argc == 4 && verb == "serve";
+    if (!is_server && !(argc == 5 && (verb == "add" || verb == "remove" || verb == "sync")))
         throw std::runtime_error("usage: FILE serve PORT, or FILE LEASE (add ITEM | remove ITEM | "
-                                 "sync PORT)\nKeep LEASE out of backups.");
+                                 "sync PORT)\nThe list is in FILE.d. Keep LEASE.d out of backups.");
+    const std::string file = argv[1], what = argv[argc - 1];
+    storage::any_backend folder = storage::file_backend{file + ".d"}, id_cache;
+    if (!is_server) id_cache = storage::file_backend{std::string(argv[2]) + ".d"};
+    document doc(std::move(folder), std::random_device{}, {}, std::move(id_cache));
+    import_file(doc, file, is_server);
+
+    if (is_server) serve(doc, std::stoi(what));
+    if (verb == "add") doc.update([&](list& all, auto id) { return all.add(id, what); });
+    if (verb == "remove") doc.update([&](list& all, auto id) { return all.remove(id, what); });
+    const bool has_failed = verb == "sync" && !sync_with(doc, std::stoi(what));
+    for (const std::string& item : doc.state().elements()) std::cout << item << '\n';
+    return has_failed ? 1 : 0;
 } catch (const std::exception& error) {
     std::cerr << error.what() << '\n';
     return 1;

@@ -99,13 +99,13 @@ def scenario(program: str, other_client: list[str], folder: Path, server: Server
     sync("phone", items)
 
     print("The phone is restored: from an older backup, then from a newer one.", flush=True)
-    shutil.copy(folder / "phone", folder / "older")
+    shutil.copytree(folder / "phone.d", folder / "older")
     for number in range(5):
         items = run("phone", "add", f"item {number}")
     sync("phone", items)
-    shutil.copy(folder / "phone", folder / "newer")
+    shutil.copytree(folder / "phone.d", folder / "newer")
     for backup in ("older", "newer"):
-        shutil.copy(folder / backup, folder / "phone")
+        shutil.copytree(folder / backup, folder / "phone.d", dirs_exist_ok=True)
         run("phone", "add", f"after the {backup} backup")
         items.add(f"after the {backup} backup")
         sync("phone", items)

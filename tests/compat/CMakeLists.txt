@@ -72,3 +72,27 @@ if(Python3_FOUND)
     set_tests_properties(compat.${case} PROPERTIES LABELS compat TIMEOUT 300)
   endforeach()
 endif()
+
+# Example 27 beside that of release 0.8, if the checkout has its history.
+set(release "${CMAKE_CURRENT_BINARY_DIR}/0.8")
+if(NOT EXISTS "${release}")
+  execute_process(COMMAND git archive "--output=${release}.tar" 3d164b33
+    include examples/27_offline_list.cpp
+    WORKING_DIRECTORY "${PROJECT_SOURCE_DIR}" RESULT_VARIABLE failed ERROR_QUIET)
+  if(NOT failed)
+    file(ARCHIVE_EXTRACT INPUT "${release}.tar" DESTINATION "${release}")
+  endif()
+endif()
+if(Python3_FOUND AND joinery_httplib_FOUND AND JOINERY_EXAMPLES AND EXISTS "${release}")
+  add_executable(joinery_offline_list_0_8 "${release}/examples/27_offline_list.cpp")
+  target_include_directories(joinery_offline_list_0_8 BEFORE PRIVATE "${release}/include")
+  target_compile_options(joinery_offline_list_0_8 PRIVATE -O0 -g0)
+  target_link_libraries(joinery_offline_list_0_8 PRIVATE joinery::gossip joinery_httplib)
+  set_target_properties(joinery_offline_list_0_8 PROPERTIES EXPORT_COMPILE_COMMANDS OFF)
+  add_test(NAME compat.offline_list COMMAND "${Python3_EXECUTABLE}" -B
+    "${CMAKE_CURRENT_SOURCE_DIR}/offline_list.py" $<TARGET_FILE:joinery_example_27_offline_list>
+    $<TARGET_FILE:joinery_offline_list_0_8>)
+  set_tests_properties(compat.offline_list PROPERTIES LABELS compat TIMEOUT 300)
+elseif(JOINERY_EXAMPLES)
+  joinery_skip(compat.offline_list "it needs Python, cpp-httplib and the git history")
+endif()
