@@ -73,6 +73,18 @@ joinery_page(runtime sinks joinery::sqlite IN docs/extras/sinks.md)
 joinery_page(runtime time joinery::cctz IN docs/extras/formats.md)
 joinery_page(runtime watches IN docs/core/engine.md)
 
+# The first program of sync.md, exactly as it stands: no fixture can lend it a name or a header.
+set(page "${PROJECT_SOURCE_DIR}/docs/core/sync.md")
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS "${page}")
+file(READ "${page}" text)
+string(REGEX MATCH "```cpp\n(([^`]|`[^`])+)```" block "${text}")
+file(CONFIGURE OUTPUT first_sync.cpp CONTENT "${CMAKE_MATCH_1}" @ONLY)
+add_executable(joinery_docs_first_sync "${CMAKE_CURRENT_BINARY_DIR}/first_sync.cpp")
+target_link_libraries(joinery_docs_first_sync PRIVATE joinery::gossip joinery_dev)
+add_test(NAME docs.first_sync COMMAND bash "${CMAKE_CURRENT_SOURCE_DIR}/first_sync.sh"
+  $<TARGET_FILE:joinery_docs_first_sync>)
+set_tests_properties(docs.first_sync PROPERTIES LABELS docs)
+
 add_test(NAME docs.diagrams COMMAND "${PROJECT_SOURCE_DIR}/scripts/diagrams" --check)
 set_tests_properties(docs.diagrams PROPERTIES LABELS docs)
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The fixture for the examples of docs/core/sync.md.
+// The fixture for the blocks of docs/core/sync.md that follow its first program.
 #include "own_folder.hpp"
 
 #include <cstddef>
@@ -9,40 +9,73 @@
 #include <string>
 #include <vector>
 
-#include <crdt/or_set.hpp>
+#include <crdt.hpp>
+#include <crdt/affected_keys.hpp>
 #include <doctest/doctest.h>
+#include <gossip/stored_document.hpp>
 #include <gossip/sync.hpp>
+#include <storage/file_backend.hpp>
 
 namespace sync_examples {
 
 namespace crdt = joinery::crdt;
 namespace gossip = joinery::gossip;
-namespace wire = joinery::wire;
+namespace storage = joinery::storage;
 
-struct surroundings : docs_test::own_folder {
-    using list = crdt::or_set<std::string>;
-
-    gossip::document<list> phone, server;
-    std::vector<std::byte> body = phone.message(list().add({1}, "eggs"));
-    bool may_write = true;
-    std::optional<crdt::lease> lease;
-    struct {
-        std::uint64_t incarnation = 0;
-        std::uint64_t saves = 0;
-    } file;
-
-    void append_to_log(const std::vector<std::byte>& record) const {
-        CHECK(wire::decode<list>(record).contains("eggs"));
-        CHECK(server.state().empty());
-    }
-    void store_lease(const crdt::lease& stored) { lease = stored; }
-    void store_file(std::uint64_t incarnation, std::uint64_t saves, const list&) const {
-        CHECK((crdt::next_incarnation(lease, saves, 0) == incarnation) == lease->clean);
-        CHECK(crdt::next_incarnation(lease, saves - 1, 0) != incarnation);
-    }
+using note_map = crdt::or_map<std::string, crdt::mv_register<std::string>>;
+struct notebook {
+    BOOST_HANA_DEFINE_STRUCT(notebook, (note_map, notes), (crdt::or_set<std::string>, tags));
+    bool operator==(const notebook&) const = default;
 };
 
-// The first example declares what the later ones take from the fixture.
+struct stored_file {
+    notebook state;
+    std::uint64_t incarnation = 0;
+    std::uint64_t token = 0;
+};
+
+/// A server with the protected note "rules", and two devices.
+struct surroundings : docs_test::own_folder {
+    using document = gossip::stored_document<notebook>;
+    using bytes = std::vector<std::byte>;
+
+    document server{storage::file_backend{"server"}, gossip::test_seed{1}};
+    document doc{storage::file_backend{"phone"}, gossip::test_seed{2}};
+    document laptop{storage::file_backend{"laptop"}, gossip::test_seed{3}};
+    bytes body; ///< erases that note
+    bool is_admin = false;
+    int refusals_told = 0;
+    std::optional<std::uint64_t> stored_token;
+    stored_file on_disk;
+
+    surroundings() {
+        const auto assign = [](auto& note, auto id) { return note.assign(id, "be kind"); };
+        doc.merge(server.update(&notebook::notes, [&](note_map& notes, auto id) {
+            return notes.update(id, "rules", assign);
+        }));
+        body = doc.message({note_map(doc.state().notes).erase({1}, "rules"), {}});
+    }
+    ~surroundings() {
+        CHECK(server.state().notes.contains("rules"));
+        CHECK(refusals_told == (is("Refused updates") ? 1 : 0));
+        if (!is("Storing it yourself")) return;
+        CHECK(server.state().tags.contains("tea"));
+        CHECK(on_disk.state == server.state());
+        CHECK(on_disk.incarnation != 0);
+        CHECK(stored_token == on_disk.token);
+    }
+
+    static bool accept_changes(const notebook& news) { return news.notes == note_map{}; }
+    bytes post(const bytes& request) { return server.answer(request, accept_changes); }
+    void tell_user(const notebook&) { ++refusals_told; }
+
+    stored_file load_file() const { return on_disk; }
+    void store_file(const stored_file& file) { on_disk = file; }
+    std::optional<std::uint64_t> load_token() const { return stored_token; }
+    void store_token(std::optional<std::uint64_t> token) { stored_token = token; }
+};
+
+// One block declares the document that the others take from the fixture.
 #pragma GCC diagnostic push
 #pragma GCC diagnostic ignored "-Wshadow"
 #if __has_include("sync_examples.inc")
