@@ -70,6 +70,7 @@ int main(int argc, char** argv) try {
     storage::any_backend folder = storage::file_backend{file + ".d"}, id_cache;
     if (!is_server) id_cache = storage::file_backend{std::string(argv[2]) + ".d"};
     document doc(std::move(folder), std::random_device{}, {}, std::move(id_cache));
+    if (doc.torn_bytes() != 0) std::cerr << "dropped an incomplete write of an earlier run\n";
     import_file(doc, file, is_server);
 
     if (is_server) serve(doc, std::stoi(what));

@@ -4,6 +4,8 @@
 #include "../gossip/support/stored_notes.hpp"
 #include "target.hpp"
 
+#include <gossip/log_file.hpp>
+
 namespace stored_document_target {
 
 using namespace stored_notes;

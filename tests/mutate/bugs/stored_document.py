@@ -17,7 +17,7 @@ BUGS: dict[str, list[Edit]] = {
         "store", "if (!is_delta_exact)", "local.watches.begin_change().commit(delta);"
     ),
     "D2_failed_update_stays": unless("store", "reload(); // D2"),
-    "D2_chain_not_restored": unless("record", "chain_ = std::move(chain_before);"),
+    "D2_failed_entry_stays": unless("record", "bytes_.resize(size_before);"),
     "D4_id_survives_an_undo": [("store", NEW_ID, "if (!BUG || self_.value == 0) @")],
     "D4_id_survives_a_start": before(
         "store", "self_ = ids_.find(", "self_ = {wire::content_hash64(record().bytes())};"
@@ -63,7 +63,7 @@ BUGS: dict[str, list[Edit]] = {
     "D11_never_refused": unless("session", "probes_.push_back("),
     "D12_session_survives_a_discard": unless("store", "++discards_;"),
     "D13_torn_write_is_damage": instead(
-        "record", "ends_in_good_entry(stored.subspan(good))", "good != stored.size()"
+        "record", "document_frames::ends_in_good_frame(stored.subspan(good))", "good != stored.size()"
     ),
 }
 

@@ -3,7 +3,7 @@
 
 #include "../../../containers/function_ref.hpp"
 #include "../../document_damaged.hpp"
-#include "../../log_file.hpp"
+#include "frames.hpp"
 #include "outbox.hpp"
 
 #include <cstddef>
@@ -46,17 +46,19 @@ public:
     document_record(std::uint32_t hash_key, bytes_view stored) : hash_key_(hash_key) {
         std::uint64_t count = 0;
         std::uint64_t snapshot_entries = 1;
-        chain_.read(stored, [&](log_entry frame_kind, bytes_view body) {
-            const document_entry entry = parse(frame_kind, body);
+        const std::size_t good = document_frames::read(stored, [&](bytes_view body) {
+            const document_entry entry = parse(body);
             if (count == 0)
                 snapshot_entries = check_head(entry);
             else
                 check_later(entry);
-            apply(entry, static_cast<std::size_t>(entry.payload.data() - stored.data()));
-            if (++count == snapshot_entries) snapshot_size_ = wire::as_size(chain_.size);
+            const auto body_end =
+                static_cast<std::size_t>(body.data() + body.size() - stored.data());
+            const std::size_t frame_end = body_end + document_frames::link_size;
+            apply(entry, frame_end);
+            if (++count == snapshot_entries) snapshot_size_ = frame_end;
         });
-        const std::size_t good = wire::as_size(chain_.size);
-        if (count < snapshot_entries || ends_in_good_entry(stored.subspan(good)))
+        if (count < snapshot_entries || document_frames::ends_in_good_frame(stored.subspan(good)))
             throw document_damaged("the stored document is damaged at byte " +
                                    std::to_string(good));
         bytes_.assign(stored.data(), stored.data() + good);
@@ -74,8 +76,8 @@ public:
 
     /// Calls f(entry) for each entry that holds a state or a delta.
     void for_each_value(containers::function_ref<void(const document_entry&)> f) const {
-        new_chain().read(bytes_, [&](log_entry frame_kind, bytes_view body) {
-            const document_entry entry = parse(frame_kind, body);
+        document_frames::read(bytes_, [&](bytes_view body) {
+            const document_entry entry = parse(body);
             const bool is_value = entry.what == kind::merged || entry.what == kind::update;
             if (is_value && !entry.payload.empty()) f(entry);
         });
@@ -84,17 +86,15 @@ public:
     /// Adds an entry, and calls store(its bytes). If that throws, the record is as before.
     void append(const document_entry& entry, containers::function_ref<void(bytes_view)> store) {
         outbox_.reserve_one();
-        log_file chain_before = chain_;
         const std::size_t size_before = bytes_.size();
+        encode(entry);
         try {
-            encode(entry);
             store(bytes().subspan(size_before));
         } catch (...) {
-            chain_ = std::move(chain_before);
             bytes_.resize(size_before);
             throw;
         }
-        apply(entry, bytes_.size() - link_bytes - entry.payload.size());
+        apply(entry, bytes_.size());
     }
 
     /// A record that is only a snapshot. It has `value`, and the updates of this record that `kept`
@@ -126,12 +126,13 @@ public:
 private:
     static constexpr std::uint64_t format = 1;
     static constexpr std::uint64_t max_number = UINT64_MAX / 2;
-    static constexpr std::size_t link_bytes = 8;
+    static constexpr std::uint8_t frame_kind = 1; ///< begins each body
 
     document_record() = default;
-    static log_file new_chain() { return log_file(1, ""); }
 
-    void apply(const document_entry& entry, std::size_t payload_offset) {
+    void apply(const document_entry& entry, std::size_t frame_end) {
+        const std::size_t payload_offset =
+            frame_end - document_frames::link_size - entry.payload.size();
         switch (entry.what) {
             case kind::update:
                 outbox_.add({entry.numbers, payload_offset, entry.payload.size()});
@@ -159,15 +160,13 @@ private:
     }
     void encode(const document_entry& entry) {
         wire::writer body;
+        body.u8(frame_kind);
         body.u8(static_cast<std::uint8_t>(entry.what));
         body.varint(entry.numbers.first);
         body.varint(entry.numbers.last);
         body.varint(entry.token);
         body.raw(entry.payload);
-        chain_.add(log_entry::update, body.bytes(), 0);
-        const std::vector<std::byte>& framed = chain_.write(1);
-        bytes_.insert(bytes_.end(), framed.begin(), framed.end());
-        chain_.written();
+        document_frames::append(bytes_, body.bytes());
     }
 
     // Reading
@@ -176,14 +175,15 @@ private:
         if (!is_known)
             throw storage::store_failure("the stored document has the format of a later release");
     }
-    static document_entry parse(log_entry frame_kind, bytes_view body) {
+    static document_entry parse(bytes_view body) {
         wire::reader r(body, limits_of_own_bytes({}));
+        require_known(r.u8() == frame_kind);
         document_entry entry;
         entry.what = static_cast<kind>(r.u8());
         entry.numbers.first = r.varint();
         entry.numbers.last = r.varint();
         entry.token = r.varint();
-        require_known(r.ok() && frame_kind == log_entry::update && entry.what <= kind::token);
+        require_known(r.ok() && entry.what <= kind::token);
         entry.payload = body.subspan(r.offset());
         return entry;
     }
@@ -200,24 +200,9 @@ private:
         const bool ascends = first <= last && last > last_number_ && last < max_number;
         require_known(entry.what != kind::head && (entry.what != kind::update || ascends));
     }
-    // A crash tears only the last write, which is one entry. log_file::is_damaged takes some torn
-    // writes for damage, and the app could then not start after a power failure.
-    static bool ends_in_good_entry(bytes_view rest) {
-        const wire::limits allowed = limits_of_own_bytes({});
-        for (std::size_t at = 0; at < rest.size(); ++at) {
-            wire::reader r(rest.subspan(at), allowed);
-            const std::uint64_t previous = r.fixed64();
-            const bytes_view entry = r.raw(r.length());
-            const std::uint64_t link = r.fixed64();
-            const bool is_last = r.ok() && r.left() == 0;
-            if (is_last && link == wire::mix(previous, wire::content_hash64(entry))) return true;
-        }
-        return false;
-    }
 
     std::uint32_t hash_key_ = 0;
     std::vector<std::byte> bytes_;
-    log_file chain_ = new_chain();
     std::size_t snapshot_size_ = 0;
     document_outbox outbox_;
     std::uint64_t token_ = 0;
