@@ -2,6 +2,7 @@
 #include "anchors.hpp"
 #include "measure.hpp"
 #include "merkle/negentropy.hpp"
+#include "merkle/stored.hpp"
 #include "merkle/sync.hpp"
 #include "rows.hpp"
 
@@ -424,6 +425,8 @@ int main(int count, char** words) {
     session_rows(rows, how);
     for (const int differences : {10, 1000}) bench::beside_negentropy::add_rows(rows, differences);
     for (const int size : {100'000, 1'000'000}) bench::two_party::add_rows(rows, size);
+    for (const int size : {10'000, 100'000}) bench::stored::add_sync_rows(rows, size);
+    for (const int size : {100'000, 1'000'000}) bench::stored::add_time_rows(rows, size);
     if (how.rows.only.empty()) field_lines();
     return rows.finish();
 }

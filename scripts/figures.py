@@ -81,7 +81,25 @@ def sync(scene: str, traffic: str = "bytes", decimals: int = 0) -> Line:
     return line
 
 
+def stored_sync(scene: str) -> Line:
+    rows = each("stored 10000, " + scene + "{}: round trips", ("", ", plain"))
+    traffic = each("stored 10000, " + scene + "{}: bytes", ("", ", plain"))
+    return fixed(0, rows[0], traffic[0], rows[1], traffic[1])
+
+
+def stored_cost(name: str) -> Line:
+    return each("stored {}, " + name, (100_000, 1_000_000))
+
+
 SYNC: Tables = {
+    "5 notes overwritten on the device": stored_sync("5 own changes"),
+    "the same after 5,500 replica ids": stored_sync("5 after 5500 ids"),
+    "5 notes overwritten on each side": stored_sync("5 on each side"),
+    "an update, compactions included": stored_cost("an update over a plain one"),
+    "opening after a compaction": stored_cost("opening over a plain one"),
+    "opening just before one": stored_cost("opening with the longest log"),
+    "the same if it never syncs": stored_cost("opening with a full outbox"),
+    "the pause for a compaction": stored_cost("the update that compacts"),
     "already equal": sync("equal"),
     "5 changes on each side": sync("5 changes"),
     "500 changes on each side": sync("500 changes"),

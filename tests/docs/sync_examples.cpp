@@ -67,7 +67,7 @@ struct surroundings : docs_test::own_folder {
 
     static bool accept_changes(const notebook& news) { return news.notes == note_map{}; }
     bytes post(const bytes& request) { return server.answer(request, accept_changes); }
-    void tell_user(const notebook&) { ++refusals_told; }
+    void tell_user(const std::string& key) { refusals_told += key == "rules" ? 1 : 0; }
 
     stored_file load_file() const { return on_disk; }
     void store_file(const stored_file& file) { on_disk = file; }

@@ -219,8 +219,7 @@ TEST_CASE("a record that is deleted under a running program is written again") {
     CHECK(document(storage::file_backend{folder.path()}, next_seed()).state().notes.size() == 3);
 }
 
-TEST_CASE(
-    "any wrong byte is damage, or lies in the last two entries and is kept (rules D13, D14)") {
+TEST_CASE("any wrong byte is damage, or lies in the last entry and is kept (rules D13, D14)") {
     memory_place whole;
     document doc = open(whole);
     std::vector<std::size_t> sizes;
@@ -235,8 +234,8 @@ TEST_CASE(
         const memory_place before = place;
         try {
             document opened = open(place);
-            CHECK(at >= sizes[2]);
-            CHECK(opened.state().notes.size() >= 3);
+            CHECK(at >= sizes[3]);
+            CHECK(opened.state().notes.size() == 4);
             REQUIRE(opened.torn_bytes() > 0);
             put(opened, "later");
             const auto dropped = std::span(before.records.at("document")).last(opened.torn_bytes());

@@ -214,7 +214,10 @@ TEST_CASE_FIXTURE(scene, "a refused import does not count against an update (rul
     gossip::document<app> file;
     phone.merge(file.update({2}, &app::notes, writing("locked", "text", 40)));
     put_many(phone, "allowed");
-    CHECK(sync().status == sync_status::rejected);
+    auto session = phone.sync();
+    while (const auto request = session.request()) session.receive(post(*request));
+    CHECK(session.status() == sync_status::rejected);
+    CHECK(session.reason().ends_with("no recent updates of this device"));
     CHECK(phone.refused().empty());
 }
 
@@ -260,6 +263,16 @@ TEST_CASE_FIXTURE(scene, "updates that a compaction has folded arrive, and are n
     CHECK(sync().status == sync_status::done);
     CHECK(server.state() == phone.state());
     CHECK_FALSE(phone.has_unsent());
+}
+
+TEST_CASE_FIXTURE(scene, "a refused update can be discarded after many megabytes of new notes") {
+    phone = open(place, {});
+    server = gossip::document<app>();
+    const app forbidden = put(phone, "locked");
+    for (int i = 0; i < 120; ++i) put(phone, std::to_string(i), std::string(100'000, 'x'));
+    CHECK(sync().status == sync_status::rejected);
+    CHECK(on_server().size() == 120);
+    CHECK(phone.refused() == std::vector{forbidden});
 }
 
 TEST_CASE_FIXTURE(scene, "a discard keeps what a merge brought and a refused update hid") {

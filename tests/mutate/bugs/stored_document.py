@@ -63,7 +63,7 @@ BUGS: dict[str, list[Edit]] = {
     "D11_never_refused": unless("session", "probes_.push_back("),
     "D12_session_survives_a_discard": unless("store", "++discards_;"),
     "D13_torn_write_is_damage": instead(
-        "record", "document_frames::ends_in_good_frame(stored.subspan(good))", "good != stored.size()"
+        "record", "document_frames::is_damaged(stored, good)", "good != stored.size()"
     ),
 }
 

@@ -23,13 +23,10 @@ struct document_frames {
 
     /// Precondition: `frames` has only good frames.
     static void append(std::vector<std::byte>& frames, bytes_view body) {
-        const std::uint64_t previous =
-            frames.empty() ? first_link
-                           : wire::reader(bytes_view(frames).last(link_size)).fixed64();
         wire::writer w;
         w.varint(body.size());
         w.raw(body);
-        w.fixed64(link_after(previous, body));
+        w.fixed64(link_after(last_link(frames), body));
         frames.insert(frames.end(), w.bytes().begin(), w.bytes().end());
     }
 
@@ -45,8 +42,32 @@ struct document_frames {
         }
     }
 
-    /// Whether these bytes end in a frame that is linked to the 8 bytes before it. A crash tears
-    /// only the last write, which is one frame, so after a bad frame this means damage.
+    /// Whether the bytes after the `good` ones are damage. A crash tears only the last write, which
+    /// is one frame, so no good frame follows a torn one.
+    static bool is_damaged(bytes_view bytes, std::size_t good) {
+        const bytes_view rest = bytes.subspan(good);
+        return has_only_a_bad_link(rest, last_link(bytes.first(good))) || ends_in_good_frame(rest);
+    }
+
+private:
+    static constexpr std::uint64_t first_link = 1;
+
+    static std::uint64_t link_after(std::uint64_t previous, bytes_view body) {
+        return wire::mix(previous, wire::content_hash64(body));
+    }
+    static std::uint64_t last_link(bytes_view frames) {
+        return frames.empty() ? first_link : wire::reader(frames.last(link_size)).fixed64();
+    }
+
+    /// Whether the second frame is linked to the body of the first.
+    static bool has_only_a_bad_link(bytes_view bytes, std::uint64_t previous) {
+        wire::reader r(bytes, limits_of_own_bytes({}));
+        const std::uint64_t right_link = link_after(previous, r.raw(r.length()));
+        r.fixed64();
+        const std::uint64_t next_link = link_after(right_link, r.raw(r.length()));
+        return r.fixed64() == next_link && r.ok();
+    }
+    /// Whether the last frame is linked to the 8 bytes before it.
     static bool ends_in_good_frame(bytes_view bytes) {
         const wire::limits allowed = limits_of_own_bytes({});
         for (std::size_t at = 0; at < bytes.size(); ++at) {
@@ -57,13 +78,6 @@ struct document_frames {
             if (r.ok() && r.left() == 0 && link == link_after(previous, body)) return true;
         }
         return false;
-    }
-
-private:
-    static constexpr std::uint64_t first_link = 1;
-
-    static std::uint64_t link_after(std::uint64_t previous, bytes_view body) {
-        return wire::mix(previous, wire::content_hash64(body));
     }
 };
 

@@ -55,6 +55,10 @@ public:
         const auto* begin = std::partition_point(updates_.begin(), updates_.end(), is_before);
         return {begin, std::partition_point(begin, updates_.end(), is_within)};
     }
+    bool has_refused() const {
+        const auto is_refused = [](const unsent_update& each) { return each.is_refused(); };
+        return std::any_of(updates_.begin(), updates_.end(), is_refused);
+    }
     bool has_delta_of(std::uint64_t number) const {
         const updates found = within({number, number});
         return !found.empty() && !found.front().is_folded();
@@ -104,9 +108,8 @@ private:
     }
     std::size_t count_before_newest(std::size_t max_bytes) const {
         std::size_t count = updates_.size();
-        // A single large update, such as an import, must not displace all others.
         for (std::size_t bytes = 0; count > 0 && bytes < max_bytes; --count)
-            bytes += (std::min)(updates_[count - 1].size, max_bytes / 4);
+            bytes += updates_[count - 1].size;
         return count;
     }
 

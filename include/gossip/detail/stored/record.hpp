@@ -58,7 +58,7 @@ public:
             apply(entry, frame_end);
             if (++count == snapshot_entries) snapshot_size_ = frame_end;
         });
-        if (count < snapshot_entries || document_frames::ends_in_good_frame(stored.subspan(good)))
+        if (count < snapshot_entries || document_frames::is_damaged(stored, good))
             throw document_damaged("the stored document is damaged at byte " +
                                    std::to_string(good));
         bytes_.assign(stored.data(), stored.data() + good);

@@ -56,6 +56,8 @@ public:
     }
     std::string_view reason() const {
         if (is_abandoned()) return "the document was closed, or has discarded updates";
+        if (has_ended_ && outcome_ == sync_outcome::rejected && is_refusal_unexplained_)
+            return "the server has refused changes that are no recent updates of this device";
         return meaning_of(outcome_).reason;
     }
 
@@ -133,6 +135,8 @@ private:
         }
         if (is_taken) awaited_ = step::none;
         if (client_.has_ended() && probes_.empty()) has_ended_ = true;
+        if (is_refusal_unexplained_ && store.outbox().has_refused())
+            is_refusal_unexplained_ = false;
         store.call_watches();
         return is_taken;
     }
@@ -212,6 +216,7 @@ private:
     // A request of the comparison mixes updates. So each one's part is sent again on its own, and
     // only a refusal of that part counts against the update (D11).
     void queue_probes(store_type& store, const State& refused) {
+        is_refusal_unexplained_ = true; // until an update is marked
         for (const unsent_update& each : store.outbox().all()) {
             const bool awaits_push =
                 each.status == update_status::pending && schedule_.can_push(each);
@@ -242,6 +247,7 @@ private:
     std::size_t ignored_replies_ = 0;
     sync_outcome outcome_ = sync_outcome::ok; ///< the worst so far
     bool is_new_round_ = true;
+    bool is_refusal_unexplained_ = false;
     bool has_ended_ = false;
 };
 

@@ -122,8 +122,8 @@ public:
     }
 
     void discard_refused() {
+        if (!outbox().has_refused()) return;
         const document_outbox rest = outbox().without_refused();
-        if (rest.all().size() == outbox().all().size()) return;
         constexpr std::uint64_t no_token = 0; // the record loses dots of the id (D5)
         log_.replace(record().rewritten(snapshot_without(outbox()), rest, no_token));
         ++discards_;
@@ -223,7 +223,10 @@ private:
     void compact_if_due() {
         const std::size_t snapshot = record().snapshot_size();
         if (record().bytes().size() - snapshot <= (std::max)(snapshot, setup_.min_log)) return;
-        const document_outbox apart = outbox().with_old_ones_folded(setup_.max_outbox);
+        // Folded updates cannot be discarded. So none is folded while they mostly hold live data.
+        const std::size_t state_size = outbox().empty() ? 0 : wire::encoded_size(document_.state());
+        const std::size_t room = (std::max)(setup_.max_outbox, state_size + state_size / 4);
+        const document_outbox apart = outbox().with_old_ones_folded(room);
         log_.replace(record().rewritten(snapshot_without(apart), apart, record().token()));
     }
 
