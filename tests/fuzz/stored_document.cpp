@@ -23,6 +23,7 @@ std::optional<gossip::stored_document<State>> try_to_open(memory_place& place) {
     gossip::detail::document_setup setup(gossip::test_seed{1});
     setup.min_log = 0;
     setup.max_outbox = 100;
+    setup.outbox_percent = 0;
     try {
         return gossip::stored_document<State>(memory_backend{&place}, setup, options);
     } catch (const storage::store_failure&) {

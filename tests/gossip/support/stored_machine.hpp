@@ -197,6 +197,7 @@ private:
         gossip::detail::document_setup setup(gossip::test_seed{dice_.next()});
         setup.min_log = 700;
         setup.max_outbox = options.max_outbox;
+        setup.outbox_percent = 0;
         if (options.has_two_versions && dice_.chance(1, 2))
             return std::make_unique<program<old_app>>(std::move(backend), setup, std::move(ids));
         return std::make_unique<program<app>>(std::move(backend), setup, std::move(ids));

@@ -33,6 +33,7 @@ inline memory_place sample_place(bool is_compacted) {
     gossip::detail::document_setup setup(gossip::test_seed{2});
     setup.min_log = 600;
     setup.max_outbox = 40;
+    setup.outbox_percent = 0;
     gossip::stored_document<old_app> older(memory_backend{&place}, setup, options);
     put(older, "older");
     for (const std::size_t before = place.replaces; place.replaces == before;) put(older, "older");

@@ -119,6 +119,7 @@ TEST_CASE("a delta that cannot be read back is refused, and the record still ope
     };
     add(1);
     CHECK_THROWS_AS(add(10), wire::decode_error);
+    CHECK_THROWS_AS(doc.merge(digits().add({1}, {10})), wire::decode_error);
     CHECK(doc.state().size() == 1);
     CHECK(open<digits>(place).state() == doc.state());
 }
@@ -354,6 +355,40 @@ TEST_CASE("the record of a server that writes for ever stops growing (rule D7)")
     CHECK(longest < 16'000);
     CHECK(place.replaces < 40);
     CHECK(open(place).state() == server.state());
+}
+
+TEST_CASE("a record that reaches its backend's limit is compacted before it has doubled") {
+    testing::disk disk(1);
+    const auto open_on_disk = [&] {
+        return document(storage::basic_file_backend("/doc", 200'000, disk.files()), next_seed());
+    };
+    document doc = open_on_disk();
+    gossip::document<app> peer;
+    const auto merge_note = [&](const std::string& key, std::size_t size) {
+        doc.merge(peer.update({1}, &app::notes, writing(key, std::string(size, 'x'))));
+    };
+    merge_note("large", 150'000);
+    int failures = 0;
+    for (int i = 0; i < 30; ++i) {
+        try {
+            merge_note("overwritten", 5000);
+        } catch (const store_failure&) {
+            ++failures;
+        }
+    }
+    CHECK(failures <= 4);
+    for (int i = 0; i < 30; ++i) {
+        doc = open_on_disk();
+        CHECK_NOTHROW(merge_note("overwritten", 5000));
+    }
+}
+
+TEST_CASE("a watch may destroy its document") {
+    memory_place place;
+    std::optional<document> doc = open(place);
+    const auto watch = doc->watch(&app::notes, [&](const auto&) { doc.reset(); });
+    put(*doc, "a");
+    CHECK(open(place).state().notes.contains("a"));
 }
 
 TEST_CASE("an older program keeps the fields of a newer one, also when it compacts (rule D7)") {

@@ -262,9 +262,7 @@ private:
         for (const written& each : one.image.writes) {
             if (each.mark.empty() || !each.is_sure || each.server_restores != server_restores_)
                 continue;
-            // The old version cannot tell that folded updates have fields which it lacks.
-            const bool has_new_mark =
-                folds_updates_ || crdt::leq(each.delta.new_marks, server_state().new_marks);
+            const bool has_new_mark = crdt::leq(each.delta.new_marks, server_state().new_marks);
             expect(server_state().marks.contains(each.mark) && has_new_mark,
                    "nothing is unsent, but the server lacks an update");
         }

@@ -210,6 +210,58 @@ TEST_CASE_FIXTURE(scene, "of several large updates, only the forbidden one is re
     CHECK_FALSE(phone.has_unsent());
 }
 
+TEST_CASE_FIXTURE(scene, "a large update is judged with the values that a later one has replaced") {
+    write_on_server("shared", 30);
+    sync();
+    put(phone, "shared", std::string(300, 'a'), 30);
+    app forbidden;
+    SUBCASE("by an overwrite") { forbidden = put(phone, "shared", std::string(300, 'b'), 30); }
+    SUBCASE("by an erase") {
+        forbidden = phone.update([&](gossip::changes<app>& change) {
+            for (const std::string& key : on_server().keys())
+                change(&app::notes, [&](note_map& all, auto id) { return all.erase(id, key); });
+            change(&app::notes, writing("padding", std::string(1000, 'x'), 12));
+        });
+    }
+    const auto forbids_erasures_and_b = [&](const app& news) {
+        const note_map after = crdt::join(on_server(), news.notes);
+        for (const std::string& key : on_server().keys()) {
+            if (!after.contains(key)) return false;
+            for (const std::string& text : after.find(key)->value())
+                if (text.starts_with('b')) return false;
+        }
+        return true;
+    };
+    for (int i = 0; i < 10 && phone.refused().empty(); ++i)
+        sync_through(phone, [&](const bytes& request) {
+            return server.answer(request, forbids_erasures_and_b);
+        });
+    CHECK(phone.refused() == std::vector{forbidden});
+}
+
+TEST_CASE_FIXTURE(scene, "a large update stays unsent if a later one hid it from the comparison") {
+    for (std::size_t moment = 0; moment < 6; ++moment) {
+        CAPTURE(moment);
+        place = {};
+        phone = open(place);
+        server = gossip::document<app>({}, options);
+        const app large = put_many(phone, "large");
+        std::size_t trips = 0;
+        sync_through(phone, [&](const bytes& request) {
+            if (trips++ == moment)
+                phone.update([&](gossip::changes<app>& change) {
+                    for (const std::string& key : large.notes.keys())
+                        change(&app::notes, [&](auto& all, auto id) { return all.erase(id, key); });
+                    change(&app::notes, writing("locked", "text"));
+                });
+            return post(request);
+        });
+        sync();
+        phone.discard_refused();
+        CHECK((phone.has_unsent() || crdt::leq(large, server.state())));
+    }
+}
+
 TEST_CASE_FIXTURE(scene, "a refused import does not count against an update (rule D11)") {
     gossip::document<app> file;
     phone.merge(file.update({2}, &app::notes, writing("locked", "text", 40)));
@@ -320,6 +372,21 @@ TEST_CASE_FIXTURE(scene, "an older app does not take a newer app's large update 
     auto older = open<old_app>(place);
     sync_with(older, server);
     CHECK(older.has_unsent());
+}
+
+TEST_CASE_FIXTURE(scene, "an older app does not take a newer app's folded updates for sent") {
+    gossip::detail::document_setup setup(next_seed());
+    setup.min_log = setup.max_outbox = 500;
+    phone = document(memory_backend{&place}, setup, options);
+    add_new_mark(phone, "folded");
+    for (int i = 0; i < 50; ++i) put(phone, "note");
+    auto older = open<old_app>(place);
+    sync_with(older, server);
+    CHECK(older.has_unsent());
+    phone = open(place);
+    sync();
+    CHECK(server.state().new_marks.contains("folded"));
+    CHECK_FALSE(phone.has_unsent());
 }
 
 } // namespace stored_sync_test

@@ -6,10 +6,10 @@ from subject import Edit, UnitTests, before, instead, unless
 CLIENT = "../sync/client"
 NEW_ID = "self_ = new_id(); value all;"
 KEEP_TORN = "torn_size_ = stored.bytes.size() - record_.bytes().size();"
-PROBE = "if (part == State{}) continue;"
+PROBE = "if (part->is_bottom()) continue;"
 
 BUGS: dict[str, list[Edit]] = {
-    "D1_news_not_stored": unless("store", "store_merged(news); return true;"),
+    "D1_news_not_stored": unless("store", "store_merged(wire::encode(news));"),
     "D1_update_that_throws_not_stored": [
         ("store", "store_update(delta, token);", "if (!(BUG && thrown)) @")
     ],
@@ -55,7 +55,7 @@ BUGS: dict[str, list[Edit]] = {
         "session", "client_.has_uploaded_all()", "client_.has_ended()"
     ),
     "D11_later_updates_marked_as_sent": [
-        ("session", "+ 1, last_at_start_}", "+ 1, BUG ? UINT64_MAX : last_at_start_}")
+        ("session", "if (!store.outbox().within(", "if (BUG) store.mark_sent({0, UINT64_MAX}); @")
     ],
     "D11_refused_without_a_probe": [
         ("session", PROBE, "@ if (BUG) store.mark(each.numbers, update_status::refused);")

@@ -39,12 +39,15 @@ public:
 
     const document_record& record() const { return record_; }
     std::size_t torn_size() const { return torn_size_; }
+    /// False if the next write replaces the record.
+    bool may_append() const { return may_append_; }
 
     void append(const document_entry& entry) {
         record_.append(entry, [&](bytes_view added) {
+            if (!std::exchange(may_append_, false)) return write_whole(record_.bytes());
             // If somebody has removed or replaced the file, it has another birth.
-            const bool is_stored = may_append_ && write(act::append, record_name, added) == born_;
-            if (!is_stored) write_whole(record_.bytes());
+            may_append_ = write(act::append, record_name, added) == born_;
+            if (!may_append_) write_whole(record_.bytes());
         });
     }
     void replace(document_record next) {
@@ -85,8 +88,8 @@ private:
     std::vector<std::byte> unsaved_torn_;
     std::size_t torn_size_ = 0;
     std::uint64_t born_ = 0;
-    /// Only after a replace by this process: an earlier one may have left a torn write, or bytes
-    /// that can be read and are not on the disk (D6).
+    /// Only after this process's own successful write. An earlier one may have left a torn write, or
+    /// bytes that can be read and are not on the disk (D6).
     bool may_append_ = false;
 };
 

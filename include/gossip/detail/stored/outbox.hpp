@@ -70,7 +70,12 @@ public:
     }
     void add(const unsent_update& update) { updates_.push_back(update); }
     void remove(update_range range) {
-        updates_.erase_if([&](const unsent_update& each) { return range.covers(each.numbers); });
+        const updates found = within(range);
+        if (found.empty()) return;
+        unsent_update* const begin = &updates_[index_of(found.front())];
+        unsent_update* const end = begin + found.size();
+        const auto is_covered = [&](const auto& each) { return range.covers(each.numbers); };
+        updates_.erase(std::remove_if(begin, end, is_covered), end);
     }
     void set_status(update_range range, update_status status) {
         for (const unsent_update& each : within(range))

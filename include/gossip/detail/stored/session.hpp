@@ -200,12 +200,14 @@ private:
         is_new_round_ = true; // the next request may hold parts of any update so far
         note(client_.outcome());
         if (client_.has_uploaded_all()) mark_rest_as_sent(store);
-        if (const sync_part::pointer refused = client_.take_refused_upload(store.port()))
-            queue_probes(store, typed_sync_part<State>::value_of(*refused));
+        if (const auto refused = client_.take_refused_upload(); !refused.entries.empty())
+            queue_probes(store, refused);
         return true;
     }
 
     void mark_rest_as_sent(store_type& store) {
+        // A later update may have hidden a part of them from the comparison, and may be discarded.
+        if (!store.outbox().within({last_at_start_ + 1, UINT64_MAX}).empty()) return;
         try {
             store.mark_sent({store.last_with_unknown_fields() + 1, last_at_start_});
         } catch (const storage::store_failure&) {
@@ -215,17 +217,21 @@ private:
 
     // A request of the comparison mixes updates. So each one's part is sent again on its own, and
     // only a refusal of that part counts against the update (D11).
-    void queue_probes(store_type& store, const State& refused) {
+    void queue_probes(store_type& store, const sync_client::upload& refused) {
         is_refusal_unexplained_ = true; // until an update is marked
+        const typed_sync_port<State>& port = store.port();
+        const sync_part::pointer sent = port.decode(refused.entries, refused.entries.size()).value;
         for (const unsent_update& each : store.outbox().all()) {
             const bool awaits_push =
                 each.status == update_status::pending && schedule_.can_push(each);
             if (awaits_push || each.is_folded() || each.is_refused()) continue;
-            const State delta = store.delta_of(each);
-            const State part = crdt::difference(delta, crdt::difference(delta, refused));
-            if (part == State{}) continue;
-            sync_blob blob{wire::encode_nested(part)};
-            if (blob.size() <= store.port().sizes().lone_entry_bytes())
+            const auto delta =
+                typed_sync_part<State>::make(store.delta_of(each), port.local.path());
+            const sync_part::pointer part = delta->without(*delta->without(*sent));
+            if (part->is_bottom()) continue;
+            // Without the values that later updates have replaced, an overwrite reads as a removal.
+            part->merge(*delta->entries(refused.ids));
+            if (sync_blob blob = part->encode(); blob.size() <= port.sizes().lone_entry_bytes())
                 probes_.push_back({each.numbers, std::move(blob)});
         }
     }

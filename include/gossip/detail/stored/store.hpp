@@ -31,6 +31,7 @@ struct document_setup {
     // Only the library's tests change these.
     std::size_t min_log = std::size_t{64} << 10U;   ///< bytes that a compaction waits for
     std::size_t max_outbox = std::size_t{4} << 20U; ///< bytes of the updates that it keeps apart
+    std::size_t outbox_percent = 125;               ///< of the state's bytes, if that is more
 };
 
 /// What a stored_document and its sessions share.
@@ -87,38 +88,39 @@ public:
 
     bool merge(const State& other) {
         indexed_state<State>& local = port().local;
-        if (other == State{}) return false;
-        if (local.state() == State{}) { // a first download: a copy is much faster than a merge
-            State copy = other;
-            store_merged(copy);
-            local.assign(std::move(copy));
-            return true;
+        // An unsent update may hide a part of `other`, and may still be discarded.
+        const bool is_empty = local.state() == State{};
+        const std::vector<std::byte> bytes =
+            is_empty || !outbox().empty() ? wire::encode(other)
+                                          : wire::encode(crdt::difference(other, local.state()));
+        State stored = read_back(bytes);
+        if (stored == State{}) return false;
+        store_merged(bytes);
+        if (!is_empty) {
+            crdt::report found;
+            return local.merge(stored, found).grew;
         }
-        if (!outbox().empty()) // an update that hides a part of `other` may still be discarded
-            store_merged(other);
-        else if (const State news = crdt::difference(other, local.state()); news != State{})
-            store_merged(news);
-        crdt::report found;
-        return local.merge(other, found).grew;
+        local.assign(std::move(stored)); // a first download; some types merge much more slowly
+        return true;
     }
     /// An accept function that also stores what it accepts.
     template <class Accept>
     auto storing(Accept& accept) {
         return [this, &accept](const State& news) {
             if (!accept(news)) return false;
-            store_merged(news);
+            store_merged(wire::encode(news));
             return true;
         };
     }
 
     void mark_sent(update_range numbers) {
-        if (!outbox().within(numbers).empty()) log_.append({kind::sent, numbers});
+        if (!outbox().within(numbers).empty()) append({kind::sent, numbers});
     }
     void mark(update_range numbers, update_status status) {
         const auto differs = [&](const unsent_update& each) { return each.status != status; };
         const document_outbox::updates marked = outbox().within(numbers);
         if (std::any_of(marked.begin(), marked.end(), differs))
-            log_.append(document_record::mark(numbers, status));
+            append(document_record::mark(numbers, status));
     }
 
     void discard_refused() {
@@ -134,14 +136,17 @@ public:
 private:
     crdt::replica_id new_id() { return {draw()}; }
 
-    void store_merged(const State& other) {
+    /// Throws wire::decode_error for bytes that would keep the record from opening.
+    static State read_back(bytes_view bytes) { return value::decode(bytes).state; }
+    void append(const document_entry& entry) {
         compact_if_due();
-        log_.append({.what = kind::merged, .payload = wire::encode(other)});
+        log_.append(entry);
     }
+    void store_merged(bytes_view bytes) { append({.what = kind::merged, .payload = bytes}); }
 
     State apply_update(function_ref<State(State&)> mutate, std::exception_ptr& thrown) {
         indexed_state<State>& local = port().local;
-        compact_if_due();
+        compact_if_due(); // while the state still equals the record
         const std::uint64_t token = next_token();
         bool is_delta_exact = false; // f may have changed more than it returns, or less
         const auto run = [&](State& state) {
@@ -182,7 +187,7 @@ private:
             return;
         }
         const std::vector<std::byte> bytes = wire::encode(delta);
-        value::decode(bytes); // a delta that does not decode would keep the record from opening
+        read_back(bytes);
         const std::uint64_t number = record().last_number() + 1;
         log_.append({kind::update, {number, number}, token, bytes});
     }
@@ -200,6 +205,10 @@ private:
             all.merge(std::move(part));
         });
         kept_ = std::move(all.kept);
+        for (const unsent_update& each : outbox().all()) // the snapshot's may be theirs
+            if (each.is_folded() && !kept_.empty())
+                last_with_unknown_fields_ =
+                    (std::max)(last_with_unknown_fields_, each.numbers.last);
         document_.port_.local.assign(std::move(all.state));
         needs_reload_ = false;
     }
@@ -222,10 +231,14 @@ private:
     /// Runs before a write, not after it, so that a failure is that of the call (D7).
     void compact_if_due() {
         const std::size_t snapshot = record().snapshot_size();
-        if (record().bytes().size() - snapshot <= (std::max)(snapshot, setup_.min_log)) return;
-        // Folded updates cannot be discarded. So none is folded while they mostly hold live data.
+        const std::size_t log = record().bytes().size() - snapshot;
+        // If the record has to be replaced anyway, the shorter one fits where the longer may not.
+        const std::size_t max_log = log_.may_append() ? (std::max)(snapshot, setup_.min_log) : 0;
+        if (log <= max_log) return;
+        // Folded updates cannot be discarded, so none is folded while they mostly hold live data.
         const std::size_t state_size = outbox().empty() ? 0 : wire::encoded_size(document_.state());
-        const std::size_t room = (std::max)(setup_.max_outbox, state_size + state_size / 4);
+        const std::size_t room =
+            (std::max)(setup_.max_outbox, state_size / 100 * setup_.outbox_percent);
         const document_outbox apart = outbox().with_old_ones_folded(room);
         log_.replace(record().rewritten(snapshot_without(apart), apart, record().token()));
     }
