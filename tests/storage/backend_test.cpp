@@ -193,8 +193,7 @@ TEST_CASE("A record survives a power failure although the start that made its fo
         disk.stop_after(1 + seed % 10);
         try {
             open_on(disk);
-        } catch (const storage::store_failure&) {
-        }
+        } catch (const storage::store_failure&) {}
         disk.kill(1);
         {
             auto backend = open_on(disk);
