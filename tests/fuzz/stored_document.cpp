@@ -6,6 +6,8 @@
 
 #include <gossip/log_file.hpp>
 
+#include <algorithm>
+
 namespace stored_document_target {
 
 using namespace stored_notes;
@@ -16,6 +18,21 @@ bytes record_of(fuzz::source input) {
     gossip::log_file log(1);
     while (!input.empty()) log.add(gossip::log_entry::update, input.part(), 0);
     return log.write(1);
+}
+
+/// No stored document writes the wire format 1, or its ids of fields. Such a field is first kept as
+/// unknown, and is recognised after a compaction, so the state differs at the next start.
+bool may_have_format_1(const bytes& record) {
+    const auto contains = [&](fuzz::view part) {
+        return std::search(record.begin(), record.end(), part.begin(), part.end()) != record.end();
+    };
+    bool has = contains(std::as_bytes(std::span("JN\1", 3)));
+    wire::for_each_field<app>([&]<class Field>(Field) {
+        wire::writer id;
+        id.fixed32(Field::id);
+        has = has || contains(id.bytes());
+    });
+    return has;
 }
 
 template <class State>
@@ -44,7 +61,7 @@ void use(const bytes& record) {
     memory_place place{{{"document", record}}};
     auto doc = try_to_open<State>(place);
     require(place.appends + place.replaces == 0, "opening writes nothing");
-    if (!doc) return;
+    if (!doc || may_have_format_1(record)) return;
 
     put(*doc, "first", std::string(2 * record.size(), 'x'));
     put(*doc, "after the compaction");

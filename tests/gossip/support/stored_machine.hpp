@@ -155,6 +155,8 @@ public:
     }
 
 private:
+    static constexpr std::size_t max_record = 1 << 30;
+
     /// A file system may lack birth times, and may not be able to drop cached pages.
     struct files : testing::disk_files {
         machine_options options;
@@ -188,12 +190,17 @@ private:
         }
         image.disk.faults = faults;
     }
+    storage::any_backend open_id_cache() {
+        try {
+            if (options.has_id_cache)
+                return storage::basic_file_backend("/id", max_record, cache.files());
+        } catch (const storage::store_failure&) { // the app starts without it
+        }
+        return {};
+    }
     std::unique_ptr<any_program> new_program() {
-        constexpr std::size_t max_record = 1 << 30;
         storage::basic_file_backend backend("/doc", max_record, files{image.disk.files(), options});
-        storage::any_backend ids;
-        if (options.has_id_cache)
-            ids = storage::basic_file_backend("/id", max_record, cache.files());
+        storage::any_backend ids = open_id_cache();
         gossip::detail::document_setup setup(gossip::test_seed{dice_.next()});
         setup.min_log = 700;
         setup.max_outbox = options.max_outbox;
