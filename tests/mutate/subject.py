@@ -98,6 +98,7 @@ class UnitTests(Subject):
 
     tests: str  # a glob
     flags: list[str] = field(default_factory=list)
+    schedules: int = 100
 
     def files(self, options: Namespace) -> list[Path]:
         return sorted(each for each in ROOT.glob(self.tests) if re.search(options.files, each.name))
@@ -111,7 +112,7 @@ class UnitTests(Subject):
         found = []
         for file in self.files(options):
             only = [f"--source-file=*/{file.name}", "--abort-after=1"]
-            done = self.run([folder / "program", *only], bug, JOINERY_SCHEDULES="100")
+            done = self.run([folder / "program", *only], bug, JOINERY_SCHEDULES=str(self.schedules))
             if done.returncode != 0:
                 titles = re.findall(r"^TEST CASE: +(.*)", done.stdout, re.MULTILINE) or ["a crash"]
                 seed = re.search(r"(JOINERY_SEED=\d+)\s+(.*)", done.stdout)

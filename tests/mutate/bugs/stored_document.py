@@ -68,5 +68,8 @@ BUGS: dict[str, list[Edit]] = {
 }
 
 SUBJECT = UnitTests(
-    "include/gossip/detail/stored/{}.hpp", BUGS, "tests/gossip/sync/stored_schedules_test.cpp"
+    "include/gossip/detail/stored/{}.hpp",
+    BUGS,
+    "tests/gossip/sync/stored_schedules_test.cpp",
+    schedules=400,
 )
