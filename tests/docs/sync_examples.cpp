@@ -22,6 +22,7 @@ namespace crdt = joinery::crdt;
 namespace gossip = joinery::gossip;
 namespace storage = joinery::storage;
 
+using list = crdt::or_set<std::string>;
 using note_map = crdt::or_map<std::string, crdt::mv_register<std::string>>;
 struct notebook {
     BOOST_HANA_DEFINE_STRUCT(notebook, (note_map, notes), (crdt::or_set<std::string>, tags));
