@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Has generated cases.
-// Devices and a server keep stored documents on simulated disks, and sync through faults. The oracle
-// is the plain merge of deltas.
+// Devices and a server keep stored documents on simulated disks, and sync through faults.
+// The oracle is the plain merge of deltas.
 #include "../support/seeds.hpp"
 #include "../support/stored_machine.hpp"
 

@@ -45,7 +45,7 @@ public:
     void append(const document_entry& entry) {
         record_.append(entry, [&](bytes_view added) {
             if (!std::exchange(may_append_, false)) return write_whole(record_.bytes());
-            // If somebody has removed or replaced the file, it has another birth.
+            // A file that was deleted or replaced meanwhile has another birth time.
             may_append_ = write(act::append, record_name, added) == born_;
             if (!may_append_) write_whole(record_.bytes());
         });
@@ -88,8 +88,8 @@ private:
     std::vector<std::byte> unsaved_torn_;
     std::size_t torn_size_ = 0;
     std::uint64_t born_ = 0;
-    /// Only after this process's own successful write. An earlier one may have left a torn write, or
-    /// bytes that can be read and are not on the disk (D6).
+    /// Only after a successful write of this process. An earlier one may have left a torn write,
+    /// or bytes that can be read and are not on the disk (D6).
     bool may_append_ = false;
 };
 

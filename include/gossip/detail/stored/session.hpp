@@ -211,7 +211,7 @@ private:
         try {
             store.mark_sent({store.last_with_unknown_fields() + 1, last_at_start_});
         } catch (const storage::store_failure&) {
-            // The reply is merged, so the call has succeeded. These stay unsent until the next sync.
+            // The reply is merged, so the call has succeeded. The next sync marks them.
         }
     }
 
@@ -220,7 +220,7 @@ private:
     void queue_probes(store_type& store, const sync_client::upload& refused) {
         is_refusal_unexplained_ = true; // until an update is marked
         const typed_sync_port<State>& port = store.port();
-        const sync_part::pointer sent = port.decode(refused.entries, refused.entries.size()).value;
+        const auto sent = port.try_decode(refused.entries, refused.entries.size()).value;
         for (const unsent_update& each : store.outbox().all()) {
             const bool awaits_push =
                 each.status == update_status::pending && schedule_.can_push(each);
