@@ -112,7 +112,7 @@ public:
         image.floor = backup.floor;
     }
 
-    /// Runs f(delta), which makes one call and sets what that tries to store. False if it has failed.
+    /// f(delta) makes one call, and sets what that tries to store. False if the call has failed.
     template <class F>
     bool call(written change, F f) {
         const app before = running->state();
