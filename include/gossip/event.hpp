@@ -50,7 +50,7 @@ enum class event_kind : std::uint8_t {
     clock_not_set,    ///< observe_wall says 1970 and others have the date: their stamps are taken
     called_late,      ///< three calls in a row came more than a period after next_deadline, so all
                       ///< timers run slowly; told once
-    caught_up,        ///< replica::caught_up() has become true
+    caught_up,        ///< caught_up() has become true
     majority_overdue, ///< an update has waited 25 intervals for a majority; told once, until one
                       ///< confirms; amount: how many others are needed
 

@@ -11,7 +11,7 @@ Histogram = Counter[float]  # how often each time in ms has occurred
 
 SAMPLES_FOR_P99 = 1000
 PERCENTILES = {"p50": 50, "p99": 99, "max": 100}
-VIOLATIONS = ("diverged", "lost", "undead", "returned", "vanished")
+VIOLATIONS = ("diverged", "lost", "undead", "returned", "vanished", "premature")
 
 
 @dataclass(frozen=True)

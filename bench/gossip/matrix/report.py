@@ -7,7 +7,7 @@ from pathlib import Path
 from comparison import PERCENTILES, TOLERANCES, VIOLATIONS, Row, Run, percentile, violations
 
 IS_WORSE, IS_WRONG = 1, 3  # exit statuses
-ON_OTHER = ("returned_on_other", "vanished_on_other")
+ON_OTHER = ("returned_on_other", "vanished_on_other", "premature_on_other")
 
 
 def number(value: float | None) -> str:

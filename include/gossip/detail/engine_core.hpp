@@ -72,6 +72,10 @@ public:
     virtual std::uint64_t draw_incarnation(std::uint64_t previous) = 0;
     virtual void continue_as(std::uint64_t incarnation) = 0;
 
+    // Readiness
+    virtual void catch_up(std::size_t expect, bool has_presence) = 0;
+    virtual bool caught_up() const = 0;
+
     // Stamps
     virtual crdt::stamp_t next_stamp(std::uint64_t wall_ms) = 0;
     virtual void observe_wall(state_port&, std::uint64_t ms) = 0;

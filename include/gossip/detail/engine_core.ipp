@@ -3,6 +3,7 @@
 
 #include "engine_core.hpp"
 #include "engine_parts.hpp"
+#include "readiness/engine_readiness.hpp"
 #include "report.hpp"
 
 #include <string>
@@ -30,7 +31,9 @@ public:
 
     receipt receive(state_port& state, std::string_view from, bytes_view datagram,
                     time_point now) noexcept override {
-        return parts.receive(state, from, datagram, now);
+        const receipt verdict = parts.receive(state, from, datagram, now);
+        readiness_.attend(parts, state, false);
+        return verdict;
     }
     void tick(state_port& state, time_point now) noexcept override {
         try {
@@ -39,6 +42,7 @@ public:
         } catch (...) {
             parts.recover(state);
         }
+        readiness_.attend(parts, state, true);
     }
     time_point next_deadline() const noexcept override { return parts.next_deadline(); }
     std::optional<outgoing> poll_outgoing(state_port& state, std::span<std::byte> buffer) override {
@@ -64,9 +68,14 @@ public:
     void emit_event(event_kind what, std::uint64_t amount) override {
         parts.peers.tell(what, amount);
     }
-    void begin_with_state() override { parts.dissemination.relay.begin_with_state(); }
+    void begin_with_state() override {
+        parts.dissemination.relay.begin_with_state();
+        readiness_.on_load(parts);
+    }
     void note_local_merge() override {
-        if (parts.peers.stats.datagrams_in == 0) parts.peers.reuse.note_loaded_state();
+        if (parts.peers.stats.datagrams_in != 0) return;
+        parts.peers.reuse.note_loaded_state();
+        readiness_.on_load(parts);
     }
     void note_update(const state_port& state) override {
         const gossip::statistics& stats = parts.peers.stats;
@@ -81,6 +90,7 @@ public:
         parts.dissemination.begin_anew(parts.peers);
         parts.peers.reuse.begin();
         parts.forget_state();
+        readiness_.on_restore(parts);
         if (origin != self()) return;
         parts.dissemination.next_sequence = sequence;
         parts.peers.reuse.note_loaded_state();
@@ -92,6 +102,11 @@ public:
         parts.peers.rename(incarnation);
         parts.peers.note_new_id("others claim all numbers of the former id", incarnation);
     }
+
+    void catch_up(std::size_t expect, bool has_presence) override {
+        readiness_.begin(parts, {expect, has_presence});
+    }
+    bool caught_up() const override { return readiness_.is_caught_up(parts); }
 
     crdt::stamp_t next_stamp(std::uint64_t wall_ms) override {
         return parts.merger.next_stamp(parts.peers, wall_ms);
@@ -162,6 +177,8 @@ private:
         local.settings.cluster = own.cluster = label;
         local.links.relabel(local.settings);
     }
+
+    engine_readiness<Void> readiness_;
 };
 
 template <class Void>

@@ -18,7 +18,7 @@ using namespace gossip_matrix;
 /// A key of a causal map that member 0 has written three times, and that member 1 reads.
 struct overwritten_key {
     result run;
-    ledger history{run, 10s, true};
+    ledger history{run, 10s, {.causal = true}};
     view& owner = history.add_view({0, 0});
     view& reader = history.add_view({1, 0});
     key_id key = history.new_key();
@@ -35,6 +35,23 @@ struct overwritten_key {
         return figure({run}, name);
     }
 };
+
+TEST_CASE("a member that turns ready without a write that all others had is counted") {
+    result run;
+    ledger history{run, 10s, {.catch_up = true}};
+    view& holder = history.add_view({0, 0});
+    history.on_ready(holder, 1s);
+    const key_id key = history.new_key();
+    const write_id write = history.add_write(holder, key, false, 10s);
+    history.on_change(holder, key, write, 10s);
+    view& thorough = history.add_view({1, 0});
+    view& hasty = history.add_view({2, 0});
+    history.on_change(thorough, key, write, 11s);
+    history.on_ready(thorough, 11s);
+    CHECK(run.totals.at("premature") == 0);
+    history.on_ready(hasty, 11s);
+    CHECK(run.totals.at("premature") == 1);
+}
 
 TEST_CASE("every scene of the matrix parses") {
     const auto lines =
@@ -127,7 +144,7 @@ TEST_CASE_FIXTURE(overwritten_key, "only a value that was seen cancelled counts 
 
 TEST_CASE("behind a tombstone, any value counts as returned") {
     result run;
-    ledger history(run, 0s, false);
+    ledger history(run, 0s, {});
     view& only = history.add_view({});
     const key_id key = history.new_key();
     const write_id first = history.add_write(only, key, false, 1s);

@@ -3,14 +3,13 @@
 
 #include "../../error.hpp"
 #include "../engine_core.ipp"
-#include "catch_up.hpp"
+#include "../readiness/catch_up.hpp"
 #include "handover.hpp"
 #include "promises.hpp"
 #include "quorums.hpp"
 #include "recovery.hpp"
 #include "replica_core.hpp"
 #include "replica_writer.hpp"
-#include "roster_wait.hpp"
 #include "startup_query.hpp"
 
 #include <algorithm>
@@ -34,12 +33,12 @@ public:
           engine_(for_run(std::move(settings), writer_.run), seed_of(who), state),
           quorums_(who.expect, std::move(found.members)),
           may_store_members_(found.may_store_members),
-          catch_up_(engine_.parts, who.expect, found.is_joining || state.stored().is_blank()) {
+          catch_up_(engine_.parts, who.expect, found.is_joining || state.stored().is_blank(),
+                    state.has_presence_field()) {
         // A disk with a record that cannot be read may be complete at the next start.
         const bool has_read_all = writer_.log.snapshot_name == journal::usual_name;
         if (has_read_all && (engine_.parts.behind & standing::blank) != 0)
             writer_.log.joining.set();
-        if (engine_.parts.behind != 0 && state.has_presence_field()) roster_wait_.begin();
         engine_.parts.listens = true;
         state.start(engine_, seed_of(who));
         const auto records = std::make_shared<const std::vector<stored_record>>(who.stored);
@@ -212,8 +211,7 @@ public:
     }
 
     bool caught_up() const override {
-        return engine_.parts.behind == 0 && !roster_wait_.is_waiting() &&
-               !(handover_ && handover_->seeks());
+        return catch_up_.is_done(engine_.parts) && !(handover_ && handover_->seeks());
     }
     replica_statistics statistics(const replica_port& state) const override {
         id_statistics ids = handover_ ? handover_->statistics() : id_statistics{};
@@ -274,7 +272,7 @@ private:
             if (has_met) query_.ask_overdue(peers());
             if (is_turn || has_met) follow_members(state);
             catch_up_.attend(parts, state, is_turn);
-            if (parts.behind == 0) finish_joining(state, is_turn);
+            if (parts.behind == 0) finish_joining(state);
             if (handover_) handover_->attend(with(state), ticks);
             if (caught_up() && !std::exchange(was_caught_up_, true))
                 peers().tell(event_kind::caught_up);
@@ -294,8 +292,7 @@ private:
     }
 
     /// Precondition: the state has caught up.
-    void finish_joining(replica_port& state, bool is_turn) {
-        roster_wait_.attend(peers().members, is_turn);
+    void finish_joining(replica_port& state) {
         if (!writer_.log.joining.is_set()) return;
         with(state).log_received();
         writer_.log.joining.clear_after(writer_.log.entries());
@@ -350,7 +347,6 @@ private:
     bool may_store_members_;
     std::uint64_t roster_seen_ = 0; ///< its changes
     catch_up<Void> catch_up_;
-    roster_wait roster_wait_;
     bool was_caught_up_ = false;
     std::uint64_t failures_ = 0;
     bool full_ = false;

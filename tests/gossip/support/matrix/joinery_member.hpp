@@ -62,6 +62,8 @@ public:
         };
         watch_ = is_causal_ ? node_.watch(&maps::causal, report, {.initial = true})
                             : node_.watch(&maps::plain, report, {.initial = true});
+        if constexpr (requires { node_.catch_up(setup.expect); })
+            if (setup.options.catch_up) node_.catch_up(setup.expect);
     }
 
     void receive(std::string_view from, std::span<const std::byte> bytes, duration now) override {
@@ -125,7 +127,7 @@ public:
         return true;
     }
     bool caught_up() const override {
-        if constexpr (is_replica) return node_.caught_up();
+        if constexpr (requires { node_.caught_up(); }) return node_.caught_up();
         return true;
     }
 

@@ -19,9 +19,12 @@ struct view {
     std::size_t zone = 0;
     bool is_other_release = false;
     duration started{};
+    bool is_running = true;
+    bool is_ready = false;
     bool was_killed = false;
-    std::vector<entry> entries = {};   ///< by key
-    std::set<write_id> cancelled = {}; ///< the values that it had when their keys went
+    std::vector<entry> entries = {};     ///< by key
+    std::set<write_id> cancelled = {};   ///< the values that it had when their keys went
+    std::vector<write_id> required = {}; ///< by key: what it must have when it turns ready
 
     entry of(key_id key) const { return key < entries.size() ? entries[key] : entry{}; }
 };
@@ -32,14 +35,20 @@ struct view {
 class ledger {
 public:
     /// Writes from `begin` on are timed.
-    ledger(result& into, duration begin, bool is_causal)
-        : result_(into), begin_(begin), is_causal_(is_causal) {
+    ledger(result& into, duration begin, const member_options& members)
+        : result_(into),
+          begin_(begin),
+          is_causal_(members.causal),
+          checks_readiness_(members.replica || members.catch_up) {
         for (const std::string& name : violations) into.totals[name] = 0;
         into.totals["unsent"] = 0;
     }
 
     /// It lives as long as the ledger.
-    view& add_view(const view& initial) { return views_.emplace_back(initial); }
+    view& add_view(view initial) {
+        if (checks_readiness_) initial.required = common_writes();
+        return views_.emplace_back(std::move(initial));
+    }
     std::size_t view_count() const { return views_.size(); }
     void impair(std::size_t node) { impaired_.insert(node); }
     void mute(std::size_t node) { muted_.insert(node); }
@@ -84,8 +93,11 @@ public:
         done.is_acknowledged = true;
         if (done.at >= begin_ && !impaired_.contains(done.by->node)) ack_.add(now - done.at);
     }
-    void on_ready(const view& at, duration now) {
+    void on_ready(view& at, duration now) {
+        at.is_ready = true;
         if (at.started >= begin_) ready_.add(now - at.started);
+        for (key_id key = 1; key < at.required.size(); ++key)
+            if (!has_effect_of(at, key, at.required[key])) return count(at, "premature");
     }
     void on_left(duration taken) { leave_.add(taken); }
 
@@ -118,6 +130,26 @@ private:
         duration slowest{}; ///< of its deliveries between healthy members
     };
 
+    /// Of each key, the latest write that every member has. A member that is still catching up
+    /// may serve others later, so it counts with what it will have.
+    std::vector<write_id> common_writes() const {
+        std::optional<std::vector<write_id>> common;
+        for (const view& each : views_) {
+            if (!each.is_running) continue;
+            if (!common) common = last_writes_;
+            for (key_id key = 1; key <= last_key(); ++key) {
+                const write_id required = key < each.required.size() ? each.required[key] : 0;
+                (*common)[key] =
+                    std::min((*common)[key], each.is_ready ? each.of(key).newest : required);
+            }
+        }
+        return common.value_or(std::vector<write_id>());
+    }
+    /// The removal of a key that a member has never had does not show.
+    bool has_effect_of(const view& at, key_id key, write_id required) const {
+        return at.of(key).newest >= required || (is_removed(key) && at.of(key).shown == 0);
+    }
+
     void count(const view& at, const std::string& name) {
         ++result_.totals[at.is_other_release ? name + "_on_other" : name];
     }
@@ -145,6 +177,7 @@ private:
 
     duration begin_;
     bool is_causal_;
+    bool checks_readiness_;
     std::deque<view> views_;
     std::set<std::size_t> impaired_, muted_;
     std::vector<write> writes_ = std::vector<write>(1);            // by id

@@ -48,11 +48,12 @@ public:
     /// Precondition: none runs.
     void start(release make, duration now) {
         view& self = history_.add_view({node_, zone_of(node_), release_index != 0, now});
+        const std::size_t seeds = given_.star != 0 ? given_.star : 3;
         member_setup setup;
         setup.options = given_.member;
         setup.name = address_of(node_);
         if (given_.zones > 1 && given_.named_zones) setup.zone = 'z' + std::to_string(self.zone);
-        for (std::size_t seed = 0; seed < std::min<std::size_t>(3, given_.nodes); ++seed)
+        for (std::size_t seed = 0; seed < std::min(seeds, given_.nodes); ++seed)
             setup.seeds.push_back(address_of(seed));
         setup.expect = given_.nodes;
         setup.random_seed = (std::uint64_t{given_.seed} << 20U) + history_.view_count();
@@ -99,6 +100,7 @@ public:
         while (!outbox_.empty()) {
             datagram next = std::move(outbox_.front());
             outbox_.pop_front();
+            if (!given_.has_route(node_, node_at(next.peer))) continue;
             const std::size_t size = header_bytes + next.bytes.size();
             sent.datagrams += 1;
             sent.bytes += static_cast<double>(size);
@@ -118,6 +120,7 @@ private:
 
     void end_process() {
         process_->node().add_statistics(ended_statistics_);
+        process_->mark_ended();
         process_.reset();
     }
 

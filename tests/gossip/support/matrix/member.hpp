@@ -33,12 +33,13 @@ using disk = std::map<std::string, stored_file>;
 
 /// What is unset keeps the release's default. A release ignores a setting that it does not have.
 struct member_options {
-    bool replica = false; ///< a gossip::replica, and not a gossip::engine
-    bool causal = false;  ///< an or_map of mv_registers, and not an lww_map
+    bool replica = false;  ///< a gossip::replica, and not a gossip::engine
+    bool causal = false;   ///< an or_map of mv_registers, and not an lww_map
+    bool catch_up = false; ///< an engine calls catch_up(), as a replica always does
     duration interval = std::chrono::milliseconds(200);
-    std::optional<std::size_t> relay_bytes, push_bytes, bulk_bytes;
-    std::optional<unsigned> fanout;
-    std::optional<bool> spanning_tree, compression;
+    std::optional<std::size_t> relay_bytes = {}, push_bytes = {}, bulk_bytes = {};
+    std::optional<unsigned> fanout = {};
+    std::optional<bool> spanning_tree = {}, compression = {};
 };
 
 struct member_setup {

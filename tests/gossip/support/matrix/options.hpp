@@ -55,6 +55,7 @@ struct options {
     bool named_zones = true; ///< whether the members know their zones
     double uplink = 0;       ///< MB/s of each member; 0: unlimited
     duration queue = 100ms;  ///< what a limited link buffers
+    std::size_t star = 0; ///< the first so many members are hubs, and the others reach only those
     /// The zone of each member, if they are uneven. `zone_sizes=4,1` sets this, nodes and zones.
     std::vector<std::size_t> layout;
 
@@ -66,6 +67,9 @@ struct options {
 
     std::size_t zone_of(std::size_t node) const {
         return layout.empty() ? node % zones : layout.at(node);
+    }
+    bool has_route(std::size_t from, std::size_t to) const {
+        return star == 0 || from < star || to < star;
     }
 };
 
@@ -112,6 +116,7 @@ inline void set_option(options& all, const std::string& name, const std::string&
         {"nodes", [&] { all.nodes = parse_count(value, 2, 1000); }},
         {"replica", [&] { all.member.replica = flag(); }},
         {"causal", [&] { all.member.causal = flag(); }},
+        {"catch_up", [&] { all.member.catch_up = flag(); }},
         {"interval", [&] { all.member.interval = times(parse_number(value, 1), 1ms); }},
         {"fanout", [&] { all.member.fanout = static_cast<unsigned>(parse_count(value, 1)); }},
         {"relay_bytes", [&] { all.member.relay_bytes = parse_count(value); }},
@@ -146,6 +151,7 @@ inline void set_option(options& all, const std::string& name, const std::string&
         {"zone_sizes", [&] { set_zone_sizes(all, value); }},
         {"named_zones", [&] { all.named_zones = flag(); }},
         {"uplink", [&] { all.uplink = parse_number(value); }},
+        {"star", [&] { all.star = parse_count(value); }},
         {"queue", [&] { all.queue = time(1ms); }},
         {"disk", [&] { all.disk_time = time(1ms); }},
         {"turn", [&] { all.turn = time(1ms); }},
@@ -163,6 +169,7 @@ inline void check_options(const options& all) {
         (all.nodes != all.layout.size() || all.zones != all.layout.back() + 1))
         throw bad_scene("nodes or zones contradicts zone_sizes");
     if (all.writers > all.nodes) throw bad_scene("there are more writers than nodes");
+    if (all.star > all.nodes) throw bad_scene("star is more than nodes");
     if (all.other > all.nodes) throw bad_scene("other is more than nodes");
     if (all.hub && *all.hub >= all.nodes) throw bad_scene("hub is not among the nodes");
     if (all.await > 0 && !all.member.replica) throw bad_scene("await needs replica=1");

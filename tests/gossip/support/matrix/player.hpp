@@ -123,7 +123,7 @@ private:
     duration begin_ = now() + given_.warmup + given_.ramp;
     duration end_ = begin_ + given_.seconds;
     result result_;
-    ledger history_{result_, begin_, given_.member.causal};
+    ledger history_{result_, begin_, given_.member};
     cluster cluster_;
     std::multimap<duration, std::function<void()>> agenda_;
 };

@@ -38,12 +38,14 @@ public:
 
     const member& node() const { return *member_; }
     const view& shown() const { return self_; }
-    bool has_work_left() const { return writer_.has_queued() || leaving_since_.has_value(); }
+    bool has_work_left() const {
+        return !self_.is_ready || writer_.has_queued() || leaving_since_.has_value();
+    }
     bool has_exited() const { return member_->has_left() && stores_done_.empty(); }
 
     /// Clients give up on a member that is not ready, is leaving or hangs.
     void request_write(duration now) {
-        if (!is_ready_ || leaving_since_ || busy_until_ >= now + client_timeout) return;
+        if (!self_.is_ready || leaving_since_ || busy_until_ >= now + client_timeout) return;
         writer_.queue_write();
         wake_ = now;
     }
@@ -58,6 +60,7 @@ public:
         wake_ = now;
     }
     void pause_until(duration end) { busy_until_ = end; }
+    void mark_ended() { self_.is_running = false; }
     void mark_killed() { self_.was_killed = true; }
 
     /// Drops the datagram if the socket is full.
@@ -84,10 +87,7 @@ public:
         while (member_->begin_store()) stores_done_.push_back(now + machine.disk_time);
         send_all(outbox);
 
-        if (!is_ready_ && member_->caught_up()) {
-            is_ready_ = true;
-            history_.on_ready(self_, now);
-        }
+        if (!self_.is_ready && member_->caught_up()) history_.on_ready(self_, now);
         if (leaving_since_ && has_exited()) history_.on_left(now - *leaving_since_);
 
         const duration work = times(static_cast<double>(bytes_handled) / 1000 * given_.cpu, 1us);
@@ -136,7 +136,6 @@ private:
     duration wake_;
     duration busy_until_{};
     std::optional<duration> leaving_since_;
-    bool is_ready_ = false;
 };
 
 } // namespace gossip_matrix

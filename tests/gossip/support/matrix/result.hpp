@@ -57,8 +57,8 @@ struct result {
 };
 
 /// The totals that must be 0.
-inline const std::vector<std::string> violations{"diverged", "lost", "undead", "returned",
-                                                 "vanished"};
+inline const std::vector<std::string> violations{"diverged", "lost",     "undead",
+                                                 "returned", "vanished", "premature"};
 
 /// The largest value of a total, or a latency in ms over the samples of all runs, as in
 /// "delay_p50", "delay_p99" and "delay_max". Throws if the runs have not measured it.

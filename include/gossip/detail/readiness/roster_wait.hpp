@@ -9,7 +9,7 @@
 
 namespace joinery::gossip::detail {
 
-/// Delays readiness until a replica has met the members that its peers know, because a presence
+/// Delays readiness until a member has met all those that its peers know, because a presence
 /// view shows only those. One peer's agreement is not enough: that peer may be joining too.
 ///
 /// Invariant  the wait ends when each live member has reported this one's roster, or after

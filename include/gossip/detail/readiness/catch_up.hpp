@@ -4,6 +4,7 @@
 #include "../../../containers/search_tree.hpp"
 #include "../engine_parts.hpp"
 #include "comparison.hpp"
+#include "roster_wait.hpp"
 
 #include <algorithm>
 #include <cstddef>
@@ -15,22 +16,40 @@
 
 namespace joinery::gossip::detail {
 
-/// Decides replica::caught_up, which states the rule.
+/// Decides caught_up() of a replica or an engine. replica::caught_up states the rule.
 ///
 /// State      what each member has said of itself; the best witness whose state is here; a
 ///            comparison with a better one, if that cannot serve a sweep.
 /// Cost       O(members) an interval, and nothing once it has caught up.
-template <class = void> // so that only a program with a replica compiles it
+template <class = void> // so that only a program with an engine compiles it
 class catch_up {
 public:
-    catch_up(engine_parts& core, std::size_t expected, bool blank) : expected_(expected) {
+    catch_up(engine_parts& core, std::size_t expected, bool blank, bool has_presence)
+        : expected_(expected) {
+        core.behind = 0;
+        core.overheard.clear();
         if (awaited(core.peers) == 0) return;
         core.behind = blank ? standing::behind | standing::blank : standing::behind;
+        if (has_presence) roster_wait_.begin();
     }
 
-    /// Takes in what was overheard. `is_turn` once an interval.
+    bool is_done(const engine_parts& core) const {
+        return core.behind == 0 && !roster_wait_.is_waiting();
+    }
+    /// To be called after each datagram and tick. `is_turn` once an interval.
     void attend(engine_parts& core, state_port& state, bool is_turn) {
-        if (core.behind == 0) return;
+        if (core.behind != 0) await_state(core, state, is_turn);
+        if (core.behind == 0) roster_wait_.attend(core.peers.members, is_turn);
+    }
+
+private:
+    /// What a member is worth as a witness. Release 0.2 does not say, and counts as caught up.
+    enum class rank : std::uint8_t { none, blank, restarted, caught_up };
+    static constexpr unsigned settling = 10;       ///< intervals in which further members are met
+    static constexpr unsigned seed_patience = 300; ///< intervals
+    static constexpr unsigned max_vain_repairs = 3;
+
+    void await_state(engine_parts& core, state_port& state, bool is_turn) {
         for (const auto& said : std::exchange(core.overheard, {})) {
             if (said.what == kind::digest)
                 note(core, state, said.from, said.stand);
@@ -47,13 +66,6 @@ public:
         heard_ = {};
         comparison_.reset();
     }
-
-private:
-    /// What a member is worth as a witness. Release 0.2 does not say, and counts as caught up.
-    enum class rank : std::uint8_t { none, blank, restarted, caught_up };
-    static constexpr unsigned settling = 10;       ///< intervals in which further members are met
-    static constexpr unsigned seed_patience = 300; ///< intervals
-    static constexpr unsigned max_vain_repairs = 3;
 
     static rank rank_of(std::uint8_t flags) {
         if ((flags & standing::blank) != 0) return rank::blank;
@@ -162,6 +174,7 @@ private:
     }
 
     std::size_t expected_;
+    roster_wait roster_wait_;
     containers::tree_map<member_id, std::uint8_t> heard_; ///< the flags of its latest standing
     rank had_ = rank::none;
     std::optional<comparison<>> comparison_;
