@@ -8,6 +8,10 @@ joinery_find(joinery_kafka_cpp HEADER librdkafka/rdkafkacpp.h LIBRARY rdkafka++
 joinery_find(joinery_hiredis HEADER hiredis/hiredis.h LIBRARY hiredis DEBIAN libhiredis-dev)
 joinery_find(joinery_crypto HEADER openssl/crypto.h LIBRARY crypto DEBIAN libssl-dev)
 joinery_find(joinery_tls HEADER openssl/ssl.h LIBRARY ssl DEBIAN libssl-dev LINK joinery_crypto)
+joinery_find(joinery_mosquitto HEADER mosquitto.h LIBRARY mosquitto DEBIAN libmosquitto-dev)
+if(NOT joinery_mosquitto_FOUND) # here, since tests/style reads the list before examples/ is added
+  set_property(GLOBAL APPEND PROPERTY JOINERY_LEFT_OUT examples/28_mqtt.cpp)
+endif()
 
 # The layout of its classes depends on the macros that it was built with, which pkg-config has.
 find_package(PkgConfig QUIET)
