@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-// Three workers sum a partition each in a loop of their own, and gossip a stream::checkpoint. One
-// is killed and restored, and the total is exact. docs/core/checkpoint-crdt.md explains it.
+// Three workers sum a partition each. They share no store: each has its own disk, and they gossip
+// their snapshots beside a stream::checkpoint. One is killed and loses its disk, and the total is
+// still exact. docs/core/checkpoint-crdt.md explains it.
 #include <joinery/crdt/g_counter.hpp>
+#include <joinery/crdt/or_set.hpp>
+#include <joinery/crdt/struct.hpp>
 #include <joinery/gossip/engine.hpp>
 #include <joinery/stream/accumulator.hpp>
 #include <joinery/stream/checkpoint.hpp>
@@ -11,108 +14,151 @@
 #include <map>
 #include <optional>
 #include <span>
-#include <stdexcept>
 #include <string>
+#include <utility>
 #include <vector>
 
 using namespace joinery;
 using namespace std::chrono_literals;
+using blob = std::vector<std::byte>;
 using accumulator = stream::accumulator<crdt::g_counter>;
+using accumulators = std::map<std::string, accumulator>;           // by partition
+using snapshot_set = crdt::or_set<std::pair<std::uint64_t, blob>>; // each with its epoch
 
 // The input. Like a Kafka topic, it can be read again from any offset.
 const std::vector<std::string> partitions = {"east", "north", "west"};
-constexpr std::uint64_t partition_length = 400;
 constexpr std::uint64_t epoch_length = 100;
+constexpr std::uint64_t partition_length = 4 * epoch_length;
 std::uint64_t read_record(std::uint64_t offset) { return offset + 1; }
 
-// Snapshots by epoch and partition. It stands for durable storage that all workers can read.
-using snapshot_store = std::map<std::pair<std::uint64_t, std::string>, std::vector<std::byte>>;
+// What the workers gossip, and what each keeps on its disk.
+struct job {
+    BOOST_HANA_DEFINE_STRUCT(job, (stream::checkpoint, checkpoint), (snapshot_set, snapshots));
+    bool operator==(const job&) const = default;
+};
 
-accumulator load(const snapshot_store& store, const stream::certificate& certificate,
-                 const std::string& partition) {
-    const auto& snapshot = store.at({certificate.epoch, partition});
-    if (!stream::verify(certificate, partition, snapshot))
-        throw std::runtime_error("the snapshot of " + partition + " is damaged");
+// Verifies and decodes all snapshots of a certificate. Returns nothing while one is missing, since
+// gossip can bring the certificate first.
+std::optional<accumulators> load(const job& state, const stream::certificate& certificate) {
+    accumulators loaded;
     wire::error error;
-    return accumulator::resume(snapshot, error).value();
+    for (const auto& [epoch, snapshot] : state.snapshots)
+        for (const std::string& partition : partitions)
+            if (epoch == certificate.epoch && stream::verify(certificate, partition, snapshot))
+                loaded[partition] = accumulator::resume(snapshot, error).value();
+    if (loaded.size() < partitions.size()) return std::nullopt;
+    return loaded;
 }
 
 struct worker {
     std::string partition;
-    snapshot_store& store;
-    gossip::engine<stream::checkpoint> engine;
-    std::optional<accumulator> sum = {}; // empty after a crash, until it is restored
-    std::uint64_t acknowledged = 0;      // an epoch
+    blob& disk; // stands for a file that is replaced atomically and synced
+    gossip::engine<job> engine;
+    accumulator sum{partition};
+    std::uint64_t acknowledged_epoch = 0;
+    std::uint64_t stable_epoch = 0;
+    std::uint64_t stable_total = 0; // of all partitions
 
-    void begin_job() {
-        stream::plan plan;
-        plan.generation = 1;
-        plan.members = partitions;
-        engine.update([&](auto& checkpoint, auto) { return checkpoint.set_plan(plan); });
-        sum.emplace(partition);
+    worker(const gossip::config& config, blob& own_disk)
+        : partition(config.name), disk(own_disk), engine(config, config.incarnation) {
+        if (!disk.empty()) engine.restore(disk, config.incarnation);
+        engine.catch_up(partitions.size());
     }
 
     void step() {
-        if (!sum) return restore();
-        if (sum->next() < partition_length) process_record();
+        if (!engine.caught_up()) return;
+        if (!engine.state().checkpoint.plan_for(1)) set_plan();
+        follow_stable_epoch();
+        if (sum.next() < partition_length) process_record();
         acknowledge();
+        disk = engine.snapshot(); // before the engine sends anything of this step
+    }
+
+    void set_plan() {
+        stream::plan plan;
+        plan.generation = 1;
+        plan.members = partitions;
+        engine.update(&job::checkpoint,
+                      [&](auto& checkpoint, auto) { return checkpoint.set_plan(plan); });
     }
 
     void process_record() {
-        const std::uint64_t offset = sum->next();
-        const std::uint64_t value = read_record(offset);
-        sum->process(offset, [&](auto& state, auto id) { return state.increment(id, value); });
-        if (sum->next() % epoch_length == 0 || sum->next() == partition_length)
-            submit(offset / epoch_length + 1);
+        const std::uint64_t value = read_record(sum.next());
+        sum.process(sum.next(), [&](auto& state, auto id) { return state.increment(id, value); });
+        if (sum.next() % epoch_length == 0) submit(sum.next() / epoch_length);
     }
 
     void submit(std::uint64_t epoch) {
-        const std::vector<std::byte> snapshot = sum->checkpoint_bytes();
-        store[{epoch, partition}] = snapshot; // durable before it is reported
-
+        const blob snapshot = sum.checkpoint_bytes();
         stream::submission report;
         report.epoch = epoch;
         report.member = partition;
         report.root = merkle::chunks::of(snapshot).root();
         report.bytes = snapshot.size();
-        report.offsets[partition] = {(epoch - 1) * epoch_length, sum->next()};
-        engine.update([&](auto& checkpoint, auto) { return checkpoint.submit(report).second; });
+        report.offsets[partition] = {sum.next() - epoch_length, sum.next()};
+
+        engine.update(&job::snapshots, [&](auto& snapshots, auto self) {
+            return snapshots.add(self, {epoch, snapshot});
+        });
+        engine.update(&job::checkpoint,
+                      [&](auto& checkpoint, auto) { return checkpoint.submit(report).second; });
     }
 
-    // With a shared store, a complete epoch's snapshots are safe. With a disk for each worker, copy
-    // them here first: see stream::transfer.
+    // An acknowledgement promises that this worker can restore every partition.
     void acknowledge() {
-        const auto complete = engine.state().latest(stream::restore_policy::complete);
-        if (!complete || complete->epoch <= acknowledged) return;
-        engine.update([&](auto& checkpoint, auto) {
+        const auto complete = engine.state().checkpoint.latest(stream::restore_policy::complete);
+        if (!complete || complete->epoch <= acknowledged_epoch) return;
+        if (!load(engine.state(), *complete)) return;
+        engine.update(&job::checkpoint, [&](auto& checkpoint, auto) {
             return checkpoint.acknowledge(complete->epoch, complete->plan_id, partition).second;
         });
-        acknowledged = complete->epoch;
+        acknowledged_epoch = complete->epoch;
     }
 
-    void restore() {
-        const auto stable = engine.state().latest();
-        if (!stable) return; // gossip has not brought one yet
-        sum = load(store, *stable, partition);
-        std::cout << partition << " resumes at offset " << sum->next() << '\n';
+    // Reads the total of a new stable epoch. After a restart, it also resumes from that epoch.
+    void follow_stable_epoch() {
+        const auto stable = engine.state().checkpoint.latest();
+        if (!stable || stable->epoch <= stable_epoch) return;
+        const auto loaded = load(engine.state(), *stable);
+        if (!loaded) return;
+
+        crdt::g_counter total;
+        for (const auto& [name, each] : *loaded) crdt::merge(total, each.state());
+        stable_total = static_cast<std::uint64_t>(total.value());
+        stable_epoch = stable->epoch;
+
+        if (sum.next() < loaded->at(partition).next()) {
+            sum = loaded->at(partition);
+            std::cout << partition << " resumes at offset " << sum.next() << '\n';
+        }
+        discard_before(*stable);
+    }
+
+    void discard_before(const stream::certificate& stable) {
+        engine.update(&job::checkpoint,
+                      [&](auto& checkpoint, auto) { return checkpoint.raise_floor(stable); });
+        for (const auto& each : engine.state().snapshots.elements()) {
+            if (each.first >= stable.epoch) continue;
+            engine.update(&job::snapshots,
+                          [&](auto& snapshots, auto self) { return snapshots.remove(self, each); });
+        }
     }
 };
 
-// The network and the clock. A worker's name and address are those of its partition.
+// The machines, the network and the clock. A worker's name and address are those of its partition.
 struct cluster {
-    snapshot_store store;
+    std::map<std::string, blob> disks;
     std::map<std::string, worker> workers;
     gossip::time_point now;
-    std::uint64_t starts = 0; // each start needs a new incarnation and a new random seed
+    std::uint64_t starts = 0; // each start needs a new incarnation, which is also its random seed
 
-    worker& start(const std::string& name) {
-        ++starts;
-        const gossip::config config{.name = name, .incarnation = starts, .seeds = partitions};
-        return workers.emplace(name, worker{name, store, {config, starts}}).first->second;
+    void start(const std::string& name) {
+        const gossip::config config{.name = name, .incarnation = ++starts, .seeds = partitions};
+        workers.try_emplace(name, config, disks[name]);
     }
 
     void step() {
-        std::vector<std::byte> buffer(1400);
+        blob buffer(1400);
         for (auto& [name, each] : workers) {
             each.engine.tick(now);
             each.step();
@@ -124,42 +170,38 @@ struct cluster {
     }
 
     void run(gossip::duration length) {
-        for (const auto end = now + length; now < end; now += 10ms) step();
+        for (const auto end = now + length; now < end; now += 40ms) step();
     }
 
-    // Prints and returns the total of the newest checkpoint that one worker knows to be stable.
-    std::uint64_t report(const std::string& name) const {
-        const stream::certificate stable = workers.at(name).engine.state().latest().value();
-        crdt::g_counter sums;
-        for (const std::string& partition : partitions)
-            crdt::merge(sums, load(store, stable, partition).state());
-        const auto total = static_cast<std::uint64_t>(sums.value());
-        std::cout << name << ": epoch " << stable.epoch << " is stable, total " << total << '\n';
-        return total;
+    // Prints a worker's stable total, and compares it with one pass over the input to that epoch.
+    bool check(const std::string& name, std::uint64_t epoch) const {
+        std::uint64_t expected = 0;
+        for (std::uint64_t offset = 0; offset < epoch * epoch_length; ++offset)
+            expected += partitions.size() * read_record(offset);
+        const worker& one = workers.at(name);
+        std::cout << name << ": epoch " << one.stable_epoch << " is stable, total "
+                  << one.stable_total << ", expected " << expected << '\n';
+        return one.stable_total == expected;
     }
 };
 
 int main() try {
-    cluster job;
-    for (const std::string& name : partitions) job.start(name).begin_job();
-    job.run(2500ms);
+    cluster demo;
+    for (const std::string& name : partitions) demo.start(name);
+    demo.run(11s); // a worker processes 25 records a second
 
-    std::cout << "west is killed at offset " << job.workers.at("west").sum->next() << '\n';
-    job.workers.erase("west");
-    job.run(5s);
-    job.report("east");
-    for (const std::string& name : job.workers.at("east").engine.state().missing(3))
+    std::cout << "west is killed in epoch 3, and loses its disk\n";
+    demo.workers.erase("west");
+    demo.disks.erase("west");
+    demo.run(10s);
+    if (!demo.check("east", 2)) return 1;
+    for (const std::string& name : demo.workers.at("east").engine.state().checkpoint.missing(3))
         std::cout << "east: epoch 3 waits for " << name << '\n';
 
-    job.start("west");
-    job.run(10s);
-
-    std::uint64_t expected = 0;
-    for (std::uint64_t offset = 0; offset < partition_length; ++offset)
-        expected += partitions.size() * read_record(offset);
+    demo.start("west");
+    demo.run(20s);
     for (const std::string& name : partitions)
-        if (job.report(name) != expected) return 1;
-    std::cout << "one pass over the input gives " << expected << '\n';
+        if (!demo.check(name, 4)) return 1;
 } catch (const std::exception& error) {
     std::cerr << error.what() << '\n';
     return 1;
