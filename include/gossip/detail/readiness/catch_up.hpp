@@ -165,8 +165,16 @@ private:
         for (const auto& each : heard_) found = (std::max)(found, rank_of(each.second));
         return found;
     }
+    /// Such a peer has found a state that this member may not reach. If that state is this one's,
+    /// there is nothing to wait for, and a member that keeps writing would wait for ever.
+    bool is_a_peer_receiving(const engine_parts& core) const {
+        return std::any_of(heard_.begin(), heard_.end(), [&](const auto& each) {
+            return (each.second & standing::receiving) != 0 && !core.sender.serves(each.first);
+        });
+    }
     bool has_no_better_witness(const engine_parts& core) const {
         if (had_ < best() || (live_ != 0 && had_ == rank::none)) return false;
+        if (had_ == rank::blank && is_a_peer_receiving(core)) return false;
         if (expected_ != 0 && heard_.size() + 1 >= expected_ && heard_.size() == live_) return true;
         if (steady_ < settling) return false;
         if (had_ == rank::restarted || live_ >= awaited(core.peers)) return true;

@@ -43,11 +43,14 @@ public:
             const member* to = with.peers.find(each.first);
             if (to == nullptr || with.peers.now() > its.heard + patience * interval(with))
                 return true;
-            if (!its.cursor.done() && !its.outbox.is_full() && with.peers.has_room(*to))
+            if (flush(with.peers, *to, its) && !its.cursor.done() && !its.outbox.is_full()) {
                 cut(with, *to, its);
+                flush(with.peers, *to, its);
+            }
             return false;
         });
     }
+    bool serves(member_id whom) const { return transfers_.contains(whom); }
     /// After a failed allocation, which may have lost a record.
     void drop_all() noexcept { transfers_.clear(); }
 
@@ -111,8 +114,14 @@ private:
         std::vector<std::byte> record{static_cast<std::byte>(what)};
         record.insert(record.end(), body.begin(), body.end());
         its.outbox.add(peers, to, record);
-        while (its.outbox.has_unsent()) its.outbox.send_next(peers, to);
         return true;
+    }
+    /// True if the lane has taken all chunks, and has room for more. On a slow link, a whole piece
+    /// would wait there until it is dropped for its age.
+    static bool flush(peer_table& peers, const member& to, transfer& its) {
+        for (; peers.has_room(to); its.outbox.send_next(peers, to))
+            if (!its.outbox.has_unsent()) return true;
+        return false;
     }
 
     containers::tree_map<member_id, transfer> transfers_;
