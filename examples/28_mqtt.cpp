@@ -80,7 +80,7 @@ void run(member& self, mosquitto* client, const char* host, int port) {
         }
         engine.tick(now());
         while (const auto event = engine.poll_event()) {
-            std::clog << name_of(event->kind) << ' ' << event->name << '\n';
+            std::clog << name_of(event->kind) << ' ' << event->address << '\n';
             if (event->kind == gossip::event_kind::handed_over) has_left = true;
         }
         publish_outgoing(self, client);
