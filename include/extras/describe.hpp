@@ -24,6 +24,12 @@ inline std::string describe(const gossip::event& what) {
         case member_alive: return who + " answers again";
         case member_down: return who + " is gone";
         case member_unreachable:
+            if (names == "seed")
+                return "the seed " + where +
+                       " does not answer: check that it runs and has room, and this member's "
+                       "secret, cluster label and address";
+            if (names == "max_peers")
+                return "no room for the member at " + where + ": raise max_peers above " + amount;
             return "others reach the member at " + where +
                    ", but this one cannot: check the network between the two, in both directions";
         case presence_failed:
@@ -68,7 +74,11 @@ inline std::string describe(const gossip::event& what) {
         case store_ready: return "the disk takes writes again";
         case network_open: return "there is no secret: anybody who can reach this process can join";
         case old_protocol: return "a program of an older release sends to this one, from " + where;
-        case path_limit: return "datagrams above " + amount + " bytes do not reach " + who;
+        case path_limit:
+            if (what.amount == 0)
+                return "only small datagrams reach " + who +
+                       ": lower max_datagram to what the path carries";
+            return "datagrams above " + amount + " bytes do not reach " + who;
         case founded: return "the cluster is founded";
         case not_founded:
             return "no cluster is founded, with " + amount +

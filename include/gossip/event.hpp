@@ -42,7 +42,8 @@ enum class event_kind : std::uint8_t {
     store_ready,     ///< it does again
     network_open,    ///< there is no secret: whoever reaches this process can be a member
     old_protocol,    ///< a datagram of a version that is not spoken any more
-    path_limit,      ///< datagrams above `amount` bytes do not reach the member
+    path_limit,      ///< datagrams above `amount` bytes do not reach the member; with 0, not even
+                     ///< those of 500 bytes do, so max_datagram must be lowered
     handed_over,     ///< leave(within) is done: this member has all own updates, and all else that
     ///< was here at the call; without a name the time was up; amount: the latest own
     ///< updates that nobody is known to have
@@ -70,9 +71,13 @@ enum class event_kind : std::uint8_t {
     id_reused, ///< an earlier start had this incarnation (amount), so writes of either may be lost
     stamp_not_hybrid, ///< a write has lost because its stamp (amount) is a Unix time
 
-    member_unreachable, ///< others keep reporting a member at `address` that answers no greeting
-    presence_failed,    ///< an exception has left a presence view or the own entries outdated; each
-                        ///< tick tries again; told once, until one succeeds
+    /// Without `names`: others keep reporting a member at `address` that answers no greeting.
+    /// With "seed": this member has met nobody for 30 s, and the seed at `address` is silent; once.
+    /// With "max_peers": this member knows `amount` others, and has no room for the one at
+    /// `address`; at most once a minute.
+    member_unreachable,
+    presence_failed, ///< an exception has left a presence view or the own entries outdated; each
+                     ///< tick tries again; told once, until one succeeds
 };
 
 /// Something that the application may want to know.
@@ -82,7 +87,7 @@ struct event {
     std::string address;
     std::vector<std::byte> delta;   ///< merged: the delta's bytes, not framed
     std::uint64_t amount = 0;       ///< bytes, dots or milliseconds, as the kind has it
-    std::vector<std::string> names; ///< join_requested, newer_values
+    std::vector<std::string> names; ///< join_requested, newer_values, member_unreachable
 
     friend bool operator==(const event&, const event&) = default;
 };

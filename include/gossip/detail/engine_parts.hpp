@@ -128,9 +128,8 @@ public:
                 repair_schedule::on_doubt(peers.record_of(*peers.find(each)).history);
                 send_digest(state, *peers.find(each), 0);
             }
-        if (!peers.schedule.wants_digests(peers.now(), dissemination.is_hot(peers))) return;
-        for (const member_id each : random_members(peers, peers.settings.fanout))
-            send_digest(state, *peers.find(each), 0);
+        if (peers.schedule.wants_digests(peers.now(), dissemination.is_hot(peers)))
+            send_digests(state);
     }
     time_point next_deadline() const {
         return peers.members.self.clock.outside((std::min)(
@@ -261,10 +260,21 @@ private:
             static_cast<std::uint16_t>(std::min<std::uint64_t>(units, 0xffff));
         tell_of_earlier_run(from);
         const bool is_reply = came.what == kind::ack;
+        if (!is_reply) dissemination.on_ping(peers, from);
         if (theirs.root != state.root().lo) dissemination.tell_fresh(peers, from, theirs, is_reply);
         compare(state, from, theirs, is_reply);
         if (!peers.settings.repair && peers.record_of(from).differs)
             send_digest(state, from, standing::reply); // with all adverts: nothing else would help
+    }
+    void send_digests(state_port& state) {
+        const bool is_busy = !merger.is_quiet(peers, dissemination);
+        for (const member_id each : random_members(peers, peers.settings.fanout)) {
+            member& to = *peers.find(each);
+            const repair_schedule::history& history = peers.record_of(to).history;
+            if (!is_busy ||
+                !peers.schedule.is_digest_useless(history, repair.compares(to), peers.now()))
+                send_digest(state, to, 0);
+        }
     }
     void send_digest(state_port& state, member& to, std::uint8_t flags) {
         peer_record& its = peers.record_of(to);
@@ -383,8 +393,8 @@ private:
     void handle(member& from, const flow_probe& probe) {
         peers.send(from, flow_report{probe, from.link.came.missing()});
     }
-    void handle(const member& from, const flow_report& report) {
-        peers.payload.take(from.number, report, peers.now(), peers.stats);
+    void handle(member& from, const flow_report& report) {
+        peers.payload.take(from, report, peers.now(), peers.stats);
     }
     void handle(state_port& state, member& from, const state_request& message) {
         if (message.next == 0) repair.end_sessions(from);

@@ -82,8 +82,10 @@ public:
     bool can_sweep(const member& with) const {
         return settings.repair && (with.capabilities & capability::sweeps) != 0;
     }
-    /// Large datagrams seem not to reach the member.
+    /// Large datagrams seem not to reach the member. If they are only late, a search would delay
+    /// them further.
     void search_path(const member& to) {
+        if (payload.is_merely_slow(to.number)) return;
         members.paths.begin(members.self, *members.self.find(to.number));
     }
 
@@ -102,6 +104,11 @@ public:
         peer_record& known = all_[of.number];
         if (known.id != of.known.id) known = {.id = of.known.id, .since = now()};
         return known;
+    }
+    /// See note_ping.
+    bool is_leaf(member_id number) const {
+        const auto found = all_.find(number);
+        return found != all_.end() && found->second.pings.is_leaf;
     }
     bool has_staying_peer() const {
         return std::any_of(roster().live().begin(), roster().live().end(), [&](member_id each) {

@@ -156,4 +156,15 @@ TEST_CASE("An event is one line without control characters") {
     }
 }
 
+TEST_CASE("An event about the set-up names the setting to check") {
+    const auto mentions = [](const gossip::event& what, const char* text) {
+        return extras::describe(what).find(text) != std::string::npos;
+    };
+    constexpr auto unreachable = gossip::event_kind::member_unreachable;
+    CHECK(mentions({unreachable, "", "a:1", {}, 0, {"seed"}}, "the seed a:1 does not answer"));
+    CHECK(mentions({unreachable, "", "a:1", {}, 10, {"max_peers"}}, "raise max_peers above 10"));
+    CHECK(mentions({unreachable, "", "a:1", {}, 0, {}}, "others reach the member at a:1"));
+    CHECK(mentions({gossip::event_kind::path_limit, "a", "a:1", {}, 0, {}}, "lower max_datagram"));
+}
+
 } // namespace status_test

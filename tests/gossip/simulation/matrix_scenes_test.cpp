@@ -10,6 +10,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace matrix_scenes_test {
@@ -180,6 +181,83 @@ TEST_CASE("each member of a busy cluster reports a 17th zone once") {
     CHECK(reports("zones=16") == 0);
     CHECK(reports("rate=1") == 0);
     CHECK(reports("spanning_tree=0") == 0);
+}
+
+/// For scenes with too few writes for a p99. Returns the runs.
+std::vector<result> check_runs(const std::string& scene, const std::vector<bound>& bounds) {
+    std::vector<result> runs;
+    for (const std::uint64_t seed : gossip_test::seeds(2)) {
+        INFO(scene, " seed=", seed);
+        const result& run = runs.emplace_back(play_scene(scene, "seed=" + std::to_string(seed)));
+        for (const std::string& each : violations) CHECK_MESSAGE(run.totals.at(each) == 0, each);
+        for (const bound& each : bounds)
+            CHECK_MESSAGE(figure({run}, each.figure) <= each.most, each.figure);
+    }
+    return runs;
+}
+
+TEST_CASE("a missed update is found within the times that guarantees.md states") {
+    check_runs("found-idle", {{"delay_max", 1200}});
+    check_runs("found-gap", {{"delay_max", 2000}});
+    check_runs("found-gap-evicted", {{"delay_max", 5000}});
+    // The member is cut off for 29 s after its write, and is retried within 10 s of that.
+    check_runs("found-dead", {{"delay_max", 41'000}});
+}
+
+TEST_CASE("the hub of a star relays each update to all clients at once") {
+    check_rows({{"star-n6", {{"delay_max", 500}}},
+                {"star-n20", {{"delay_max", 500}}},
+                {"star-n40", {{"delay_max", 500}}},
+                {"star-n20-busy", {{"delay_max", 500}}},
+                {"star-two-hubs", {{"delay_max", 500}}},
+                {"star-hub-killed", {{"delay_max", 500}}},
+                {"star-n20-lossy", {{"delay_max", 3000}}},
+                {"star-restarts", {{"delay_max", 3500}}}});
+}
+
+TEST_CASE("a transfer on a slow link takes little more than the link needs, and kills nobody") {
+    // The state of the joins has 252 kB, and the others have 200 to 220 kB for each uplink.
+    const std::vector<std::pair<std::string, double>> seconds{
+        {"serial-join", 26},       {"serial-join-19200", 170}, {"serial-join-9600", 350},
+        {"thin-uplink-joins", 30}, {"serial-join-small", 50},  {"serial-burst", 25},
+        {"serial-blob", 40}};
+    for (const auto& each : seconds) {
+        CAPTURE(each.first);
+        for (result& run : check_runs(each.first, {{"settle", 1000 * each.second}})) {
+            CHECK(run.statistics["false_deaths"] == 0);
+            CHECK(run.statistics["state_transfers_given_up"] == 0);
+            CHECK(run.statistics["event.path_limit"] == 0);
+        }
+    }
+}
+
+TEST_CASE("a member that dies or goes deaf during a transfer on a slow link is declared dead") {
+    for (const std::string victim : {"0", "1"}) {
+        CAPTURE(victim);
+        CHECK(count_events("member_down", "serial-join", "seconds=25 timeout=0 5:kill:" + victim) ==
+              1);
+        CHECK(count_events("member_down", "serial-join",
+                           "seconds=25 timeout=0 5:cut:all:" + victim) == 2);
+    }
+}
+
+TEST_CASE("digests do not keep a repair from ending on thin uplinks") {
+    for (result& run : check_runs("thin-uplinks-evicted", {{"settle", 3000}}))
+        CHECK(run.statistics["bytes_of_kind_1"] < 500'000);
+}
+
+TEST_CASE("all survivors agree on the death of a whole zone within 16 s") {
+    CHECK(count_events("member_down", "zone-killed-n170", "timeout=0") == 90 * 80);
+}
+
+TEST_CASE("a path that drops every large datagram is reported, once at each end") {
+    const std::string narrow =
+        "nodes=2 preload=100 seconds=120 timeout=0 0:mtu:all:280 1:replace:1";
+    CHECK(count_events("path_limit", "n3-r1-all", narrow) == 2);
+}
+
+TEST_CASE("engines that are replaced in turn under writes are ready only with the whole state") {
+    check_runs("roll-ready", {{"ready_max", 500}});
 }
 
 } // namespace matrix_scenes_test

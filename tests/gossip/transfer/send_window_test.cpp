@@ -56,6 +56,46 @@ TEST_CASE("a send window grows until it fills the path, and keeps the queue shor
     CHECK(link.queue_delay() < 20ms);
 }
 
+TEST_CASE("a trial keeps the queue of a slow link short, and costs a fast one a round trip") {
+    path slow, fast;
+    slow.per_datagram = 200ms;
+    for (path* each : {&slow, &fast}) each->window.require_trial(rtt);
+    for (int step = 0; step < 300; ++step) {
+        slow.run_for(100ms);
+        REQUIRE(slow.queue_delay() <= 1500ms);
+    }
+    CHECK(slow.run_for(10s) >= 48);
+    CHECK((slow.window.passed_at() != rtt));
+
+    CHECK(fast.run_for(rtt) == 4);
+    CHECK(fast.run_for(rtt) >= initial_datagrams);
+    CHECK((fast.window.passed_at() == rtt));
+}
+
+TEST_CASE("a slow link does not pass its trial by losing the first datagram") {
+    path slow{.per_datagram = 0ms, .missing = 1};
+    slow.window.require_trial(rtt);
+    slow.send();
+    slow.per_datagram = 200ms;
+    slow.run_for(2s);
+    CHECK(slow.queue_delay() <= 1500ms);
+}
+
+TEST_CASE("a link whose peer was only busy passes a later trial") {
+    path link;
+    link.window.require_trial(rtt);
+    link.queue_end += 1s;
+    link.run_for(1100ms);
+    link.run_for(3 * rtt);
+    CHECK((link.window.passed_at() == rtt));
+}
+
+TEST_CASE("a trial is repeated if the pings before it had waited in a queue") {
+    path slow{.window = {datagram, 2s, 2s}, .per_datagram = 200ms};
+    slow.window.require_trial(rtt);
+    CHECK(slow.run_for(rtt) == 4);
+}
+
 TEST_CASE("a send window shrinks for loss, by half at most, and recovers") {
     path link;
     link.run_for(2s);

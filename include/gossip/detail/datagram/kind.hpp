@@ -87,6 +87,11 @@ constexpr bool may_be_blob(kind what) {
 constexpr bool is_of_sweeps(kind what) {
     return what >= kind::sweep_chunk && what <= kind::sweep_skip;
 }
+/// The messages of a repair or a transfer. They cease soon if their sender hears no answer.
+constexpr bool is_of_transfers(kind what) {
+    return (what >= kind::question && what <= kind::piece) ||
+           (what >= kind::flow_report && what <= kind::sweep_ack);
+}
 constexpr bool is_of_replicas(kind what) {
     return what == kind::about_me || what == kind::about_you;
 }

@@ -92,6 +92,8 @@ public:
         bool other_state = false;  ///< a greeting was refused for the name of its state
         bool refused_one = false;  ///< there is no room for a newcomer
         member_id crowds = nobody; ///< who is to make room for the next one
+        std::string_view
+            own_spelling; ///< the address of a hello that has come back to this process
     };
     status receive(std::string_view from, bytes_view datagram, time_point now, arrival& made) {
         if (datagram.size() < link::head_bytes + link::code_bytes) return status::malformed;
@@ -218,6 +220,8 @@ private:
         if (said->least > greatest_version || said->greatest < least_version)
             return status::unsupported;
         const std::string address(said->address.empty() ? from : said->address);
+        if (const question* asked = questions.find(said->nonce); asked && said->run == self.run)
+            made.own_spelling = asked->address;
         if (is_own(said->run, address)) return status::own_message;
         if (!own_.shares_state_with(said->of)) {
             // Every link begins with a welcome. The asker refuses this one, and so learns why.

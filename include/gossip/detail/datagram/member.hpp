@@ -40,21 +40,23 @@ struct member {
     std::uint32_t version = 0; ///< of its words; 0: it has said nothing
     std::uint64_t schema = 0;  ///< of its state, for the engine
     std::uint64_t capabilities = 0;
-    std::uint8_t handover = 0; ///< see handover_flags
-    bool takes_guards = false; ///< and all else that release 0.5 has added to the protocol
-    bool waits = false;        ///< its application has not let this process in yet
-    bool there = false;        ///< it has answered a question
-    bool listed = false;       ///< it is there, has said who it is, and was let in
-    time_point met;            ///< when it was listed
-    std::uint16_t has = 0;     ///< the version of this process's own words that it has
-    time_point told;           ///< when it was last told them
+    std::uint8_t handover = 0;     ///< see handover_flags
+    bool takes_guards = false;     ///< and all else that release 0.5 has added to the protocol
+    bool waits = false;            ///< its application has not let this process in yet
+    bool there = false;            ///< it has answered a question
+    bool listed = false;           ///< it is there, has said who it is, and was let in
+    time_point met;                ///< when it was listed
+    std::uint16_t has = 0;         ///< the version of this process's own words that it has
+    time_point told;               ///< when it was last told them
+    std::uint32_t roster_hash = 0; ///< of the members that are live for it, by its last ping or ack
 
     // How sure it is that it is there
-    time_point heard;                     ///< in the time that was lived through
-    time_point suspected;                 ///< since when it does not answer
-    time_point deadline;                  ///< when it is dead, unless it answers
-    std::array<member_id, 2> witnesses{}; ///< who else has found that it does not answer,
-    std::array<member_id, 2> mourners{};  ///< and who that it is dead
+    time_point heard;                              ///< in the time that was lived through
+    time_point transferring = (time_point::min)(); ///< when a part of a transfer last came from it
+    time_point suspected;                          ///< since when it does not answer
+    time_point deadline;                           ///< when it is dead, unless it answers
+    std::array<member_id, 2> witnesses{};          ///< who else has found that it does not answer,
+    std::array<member_id, 2> mourners{};           ///< and who that it is dead
     unsigned recoveries = 0; ///< how often it has answered after all, until a calm minute
     time_point recovered;
     member_id helper = nobody; ///< that has last brought a datagram from it
@@ -69,6 +71,10 @@ struct member {
     std::size_t limit = ~std::size_t{0};
     std::size_t limit_told = 0;
     time_point next_search; ///< never, while one runs
+
+    // How fast its link is
+    duration least_round_trip = (duration::max)();
+    duration passed_trial_at = (duration::max)(); ///< see send_window::passed_at
 
     static constexpr std::size_t none = ~std::size_t{0};
     std::size_t place = none; ///< among the live

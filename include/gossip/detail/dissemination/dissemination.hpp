@@ -200,10 +200,15 @@ public:
     }
     bool news_is_due(const peer_table& peers) const { return peers.now() >= next_news_; }
     bool may_tell(const peer_table& peers) const { return peers.now() >= next_turn_; }
+    void on_ping(peer_table& peers, const member& from) {
+        if (peers.settings.membership) neighbourhood_.on_ping(peers, from);
+    }
     /// The member lacks something, or this one does: the latest items may be that.
     /// Under the tree they are mostly in flight, unless the member's state has stopped changing.
     void tell_fresh(peer_table& peers, const member& to, const standing& theirs, bool is_reply) {
         if (!is_hot(peers)) return;
+        // The pings of a hub's other leaves would soon use up what is fresh.
+        if (peers.is_leaf(to.number)) return advertise(peers, to, relay.adverts(max_fresh));
         if (!tree.is_active()) return advertise(peers, to, relay.fresh(max_fresh));
         if ((theirs.flags & standing::quiet) != 0)
             return advertise(peers, to, relay.adverts(max_fresh));
@@ -338,7 +343,7 @@ private:
         tree.note(peers, own);
         const bool is_direct = (is_small && pushes_to_all(peers)) || peers.now() < awaited_until_;
         last_way_ = way::bundle;
-        if (!is_direct && tree.accepts(peers, own, is_join) &&
+        if (!is_direct && tree.accepts(peers, own, is_join) && !neighbourhood_.has_leaves(peers) &&
             tree.forward(peers, relay, own, nobody))
             return;
         last_way_ = is_small ? way::push : way::advert;
@@ -399,7 +404,8 @@ private:
         tree.note(peers, fresh);
         if (route == item_route::tree) {
             ++peers.stats.items_by_tree;
-            if (tree.forward(peers, relay, fresh, from.number)) return;
+            const bool is_forwarded = tree.forward(peers, relay, fresh, from.number);
+            if (is_forwarded && !neighbourhood_.has_leaves(peers)) return;
         }
         if (news_.size() < max_pushes) add_to(news_, fresh.key);
     }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "../peer_table.hpp"
+#include "leaves.hpp"
 #include "overlay.hpp"
 #include "relay.hpp"
 
@@ -19,7 +20,9 @@ namespace joinery::gossip::detail {
 /// a ping, and is grafted: it gets adverts for as long as it keeps pulling. They are late, so
 /// the graft ends once the member has another source.
 ///
-/// State      the neighbours in the overlay; at most one grafted member.
+/// A leaf, such as the client of a star, may have no other source at all. So it is a neighbour too.
+///
+/// State      the neighbours in the overlay, and the leaves; at most one grafted member.
 /// Source     grafting: Plumtree, Leitao et al. 2007.
 class neighbourhood {
 public:
@@ -31,7 +34,19 @@ public:
         for (const member_id each : all.live())
             circles.add(each, all.find(each)->run, all.find(each)->known.zone);
         neighbours_ = circles.neighbours();
+        std::erase_if(neighbours_, [&](member_id each) { return peers.is_leaf(each); });
+        for (const member_id each : all.live())
+            if (peers.is_leaf(each)) neighbours_.push_back(each);
+        has_leaves_ = !neighbours_.empty() && peers.is_leaf(neighbours_.back());
         return neighbours_;
+    }
+    /// A leaf knows other members than this one does, so no spanning tree reaches it.
+    bool has_leaves(const peer_table& peers) {
+        neighbours(peers);
+        return has_leaves_;
+    }
+    void on_ping(peer_table& peers, const member& from) {
+        if (note_ping(peers, from)) roster_changes_ = outdated;
     }
     /// Null if there is none.
     const member* grafted(peer_table& peers) const {
@@ -55,9 +70,11 @@ public:
 
 private:
     static constexpr int graft_intervals = 6;
+    static constexpr std::uint64_t outdated = ~std::uint64_t{0};
 
     std::vector<member_id> neighbours_;
-    std::uint64_t roster_changes_ = ~std::uint64_t{0};
+    std::uint64_t roster_changes_ = outdated;
+    bool has_leaves_ = false;
     member_id grafted_ = nobody;
     time_point grafted_until_ = (time_point::min)();
     std::array<std::vector<item_range>, 2> delayed_; ///< the older first

@@ -49,6 +49,10 @@ public:
         const std::size_t enough = 2 * at->second.window.size() / datagram_;
         return at->second.waiting[1].size() < (std::min)(enough, most / 8 + 1);
     }
+    bool is_merely_slow(member_id to) const {
+        const auto at = lanes_.find(to);
+        return at != lanes_.end() && at->second.window.is_merely_slow();
+    }
     /// 0 if no lane is in use.
     std::size_t least_window() const {
         std::size_t least = 0;
@@ -62,7 +66,8 @@ public:
              std::span<const std::uint64_t> its_marks) {
         const auto [at, fresh] = lanes_.insert(to.number); // a spare one brings its memory along
         lane& its = at->second;
-        if (fresh) its.window = send_window(datagram_, to.known.round_trip);
+        if (fresh) its.window = send_window(datagram_, to.known.round_trip, to.passed_trial_at);
+        if (to.takes_guards) its.window.require_trial(to.least_round_trip);
         auto& queue = its.waiting[rank == priority::news ? 0 : 1];
         entry& last = queue.next();
         last.bytes.assign(message.begin(), message.end());
@@ -111,9 +116,11 @@ public:
     }
     /// The program may end once it has polled, so some news need not wait for a window.
     void begin_farewell() { farewell_ = farewell_bytes; }
-    void take(member_id from, const flow_report& report, time_point now, statistics& stats) {
-        const auto at = lanes_.find(from);
-        if (at != lanes_.end() && at->second.window.take(report, now)) ++stats.slowdowns;
+    void take(member& from, const flow_report& report, time_point now, statistics& stats) {
+        const auto at = lanes_.find(from.number);
+        if (at == lanes_.end()) return;
+        if (at->second.window.take(report, now)) ++stats.slowdowns;
+        from.passed_trial_at = at->second.window.passed_at();
     }
 
     void tick(time_point now) {

@@ -5,11 +5,13 @@
 #include "../channel/congestion.hpp"
 #include "../datagram/kind.hpp"
 #include "../datagram/layout.hpp"
+#include "link_trial.hpp"
 
 #include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <utility>
 
 namespace joinery::gossip::detail {
@@ -31,24 +33,43 @@ struct flow_report {
 
 /// How much payload may be in flight to one member.
 ///
+/// A serial line takes many seconds for the initial window, and pings would wait behind it. So the
+/// first large datagram begins a link_trial, and only a few more follow until it is reported.
+///
 /// State      the window; the bytes sent, probed and reported; the least round trip.
-/// Invariant  only a report shrinks it, so silence never does. It grows while the path's queue is
-///            shorter than a target, so a transfer adds little to the delay of updates.
+/// Invariant  after the trial only a report shrinks it, so silence never does. It grows while the
+///            path's queue is shorter than a target, so a transfer hardly delays updates.
 /// Source     growth by the distance from a target delay: LEDBAT, RFC 6817; a decrease for each
 ///            lost datagram: Mathis 2009 (Relentless TCP); faster growth after calm rounds: H-TCP.
 class send_window {
 public:
     send_window() = default;
-    /// `trip` is that of the member's pings.
-    send_window(std::size_t datagram, duration trip)
+    /// `trip` is that of the member's pings. `passed_at` is that of an earlier window to it.
+    send_window(std::size_t datagram, duration trip, duration passed_at = (duration::max)())
         : datagram_(datagram),
           size_(initial * datagram),
           round_size_(size_),
+          tried_at_(passed_at),
           least_(std::clamp<duration>(trip, std::chrono::microseconds(1), longest_trip)),
           fastest_(least_),
           latest_(least_) {}
 
+    /// `idle_trip` is the least round trip of all pings. A trial is repeated if that turns out far
+    /// shorter, since the pings had then waited in a queue, which has made the link look fast.
+    void require_trial(duration idle_trip) {
+        if (idle_trip < fast_trip || idle_trip >= tried_at_ / 2) return;
+        tried_at_ = idle_trip;
+        trial_.emplace(idle_trip);
+    }
+    /// The idle trip with which the link has passed a trial; the maximum if it has not.
+    duration passed_at() const { return trial_ ? (duration::max)() : tried_at_; }
+
     std::size_t size() const { return size_; }
+    /// Whether the link has lost nothing, and is slow or may turn out to be.
+    bool is_merely_slow() const {
+        return missing_ == 0 && trial_ &&
+               (trial_->awaits_first_report() || least_size_ == least_if_slow);
+    }
 
     bool is_half_full() const { return 2 * in_flight() >= size_; }
     bool allows(time_point now) {
@@ -58,6 +79,8 @@ public:
     }
     void note_sent(time_point now, std::size_t bytes) {
         sent_ += bytes;
+        if (trial_ && 2 * bytes > datagram_ && trial_->on_large(sent_, bytes, now))
+            size_ = round_size_ = (std::min)(size_, in_flight() + (least - 1) * datagram_);
         used_ = (std::max)(used_, in_flight());
         const duration spread = calm_ == max_calm ? least_ / 2 : least_ * 4 / 5;
         pacer_.note_sent(now, spread * number(bytes) / number(size_));
@@ -68,6 +91,7 @@ public:
     time_point deadline() const { return in_flight() < size_ ? pacer_.deadline() : timeout(); }
 
     bool needs_probe(time_point now) const {
+        if (trial_ && trial_->needs_probe(probed_)) return true;
         if (sent_ - probed_ >= (std::min)(size_ / 4, initial * datagram_)) return true;
         return in_flight() >= size_ && now >= timeout();
     }
@@ -85,6 +109,7 @@ public:
         if (upto <= reported_ || upto > probed_ || trip > longest_trip) return false;
         const std::size_t delivered = wire::as_size(upto - std::exchange(reported_, upto));
         const duration gap = now - std::exchange(reported_at_, now);
+        if (trial_ && report.missing != missing_) trial_->on_loss();
         const std::size_t lost = count_lost(report.missing, gap);
         round_gap_ = (std::max)(round_gap_, gap);
         timeouts_ = 0;
@@ -92,12 +117,13 @@ public:
         least_ = std::clamp<duration>(trip, std::chrono::microseconds(1), least_);
         fastest_ = (std::min)(fastest_, least_);
         round_least_ = (std::min)(round_least_, trip);
+        if (trial_) follow_trial(trial_->on_report(upto, sent_, trip, now));
         grow(delivered, trip - least_);
         const bool had_shrunk = has_shrunk_;
         const bool is_queued = trip > 2 * fastest_ + 10 * target_floor;
         if (lost != 0)
             shrink_to(size_ - (std::min)(size_, 4 * lost * datagram_),
-                      is_queued ? least : least_for_loss);
+                      is_queued ? least_size_ : least_for_loss);
         const bool is_first = has_shrunk_ && !had_shrunk;
         return (upto >= round_end_ && end_round()) || is_first;
     }
@@ -112,11 +138,13 @@ public:
 
 private:
     // In datagrams
-    static constexpr std::size_t initial = 32, most = 4096, least = 4;
+    static constexpr std::size_t initial = 32, most = 4096, least = 4, least_if_slow = 2;
     static constexpr std::size_t least_for_loss = 16; ///< loss without a queue may be the line's
 
     static constexpr std::size_t max_calm = 8; ///< rounds; then it doubles in each, not by 1/8
     static constexpr duration target_floor = std::chrono::milliseconds(10); ///< a busy turn
+    /// A link that needs a second for the initial window needs longer than this for a ping.
+    static constexpr duration fast_trip = std::chrono::milliseconds(3);
     static constexpr duration longest_trip = std::chrono::minutes(1);
 
     static duration::rep number(std::size_t of) { return static_cast<duration::rep>(of); }
@@ -132,6 +160,20 @@ private:
     time_point timeout() const {
         const duration longer = patience() * (1 << (std::min)(timeouts_ / 2, 6U));
         return probed_at_ + std::min<duration>(longer, std::chrono::seconds(1));
+    }
+
+    /// A link passes if it carries the initial window in a second. Any other starts with half a
+    /// second of its time, since other members may share it.
+    void follow_trial(bool is_first_flight) {
+        const std::uint64_t rate = trial_->rate();
+        if (rate >= initial * datagram_) {
+            size_ = round_size_ = (std::max)(size_, initial * datagram_);
+            least_size_ = least;
+            trial_.reset();
+        } else if (is_first_flight) {
+            size_ = round_size_ = (std::max)(wire::as_size(rate / 2), least_if_slow * datagram_);
+            least_size_ = size_ < 2 * least * datagram_ ? least_if_slow : least;
+        }
     }
 
     /// What went missing before a silence, as in a partition, says nothing of the path now. A
@@ -168,10 +210,11 @@ private:
         if (const duration aim = least_ + target(); round_least_ > aim && is_used()) {
             // Behind a queue of its own, reports come evenly. Any other delay is the path's, such
             // as that of a member with long turns.
-            if (size_ <= least * datagram_ || 4 * round_gap_ > 3 * round_least_)
+            if (size_ <= least_size_ * datagram_ || 4 * round_gap_ > 3 * round_least_)
                 least_ = round_least_;
             else
-                shrink_to(size_ / 256 * static_cast<std::size_t>(256 * aim / round_least_), least);
+                shrink_to(size_ / 256 * static_cast<std::size_t>(256 * aim / round_least_),
+                          least_size_);
         }
         round_gap_ = {};
         calm_ = std::exchange(is_calm_, true) ? (std::min)(calm_ + 1, max_calm) : 0;
@@ -184,6 +227,7 @@ private:
 
     std::size_t datagram_ = 0;
     std::size_t size_ = 0;
+    std::size_t least_size_ = least;                     ///< in datagrams
     std::uint64_t sent_ = 0, probed_ = 0, reported_ = 0; ///< bytes so far
     std::uint64_t missing_ = 0;
     time_point probed_at_ = (time_point::min)();
@@ -200,6 +244,9 @@ private:
     std::size_t calm_ = max_calm; ///< rounds in a row with no loss and hardly a queue
     bool is_calm_ = true;
     bool has_shrunk_ = false;
+
+    std::optional<link_trial> trial_; ///< unless the link is known to be fast
+    duration tried_at_{0};
 
     duration least_{0};   ///< of the path as it is now
     duration fastest_{0}; ///< ever

@@ -23,9 +23,9 @@ namespace joinery::gossip::detail {
 /// State      who is being asked, who is suspected; how well this process itself is heard; hints on
 ///            members for the others.
 /// Invariant  a member is dead only after it has left questions of this process unanswered for the
-///            time of a suspicion, whatever others say.
-/// Cost       one ping a period, and `helpers` more when it is not answered in time. If the
-///            helpers keep silent too, a partition_check follows.
+///            time of a suspicion, whatever others say. A transfer from it extends that time.
+/// Cost       one ping a period, or up to eight while many are suspected, and `helpers` more for one
+///            that is not answered in time. If those keep silent too, a partition_check follows.
 /// Source     SWIM, Das et al. 2002; Lifeguard, Dadgar et al. 2017.
 class failure_detector {
 public:
@@ -57,16 +57,14 @@ public:
         for (const member_id each : partition_.tick(self)) {
             member& unreachable = *self.find(each);
             if (unreachable.known.status == member_status::alive) suspect(self, unreachable);
-            unreachable.deadline = self.now();
+            next_burial_ = unreachable.deadline = self.now();
         }
-        bury(self);
-        if (self.now() >= next_probe_) probe_next(self);
+        if (self.now() >= next_burial_) bury(self);
+        if (self.now() >= next_probe_) begin_period(self);
     }
-    time_point deadline(const this_member& self) const {
-        time_point next = (std::min)({next_probe_, asking_.next_deadline(), partition_.deadline()});
-        for (const member_id each : suspects_)
-            next = (std::min)(next, self.links.roster.find(each)->deadline);
-        return next;
+    time_point deadline() const {
+        return (std::min)(
+            {next_probe_, next_burial_, asking_.next_deadline(), partition_.deadline()});
     }
 
     void ask(const member& m, time_point at) { asking_.begin(m.number, at); }
@@ -84,9 +82,17 @@ public:
     /// The helper has brought a datagram from the member, so it reaches both ends.
     void note_helper(member& from, member_id helper) { from.helper = last_helper_ = helper; }
 
+    /// On a slow link, the member's answers may be queued behind this datagram. Small updates do
+    /// not count, because a member that hears nothing keeps pushing them.
+    static void note_payload(const this_member& self, member& from, kind what, std::size_t bytes) {
+        if (is_of_transfers(what) || 2 * bytes > self.settings.max_datagram)
+            from.transferring = self.now();
+    }
+
     /// It has answered a question, after so long.
     void answered(this_member& self, member& m, duration trip) {
         trips.note(trip);
+        m.least_round_trip = (std::min)(m.least_round_trip, trip);
         duration& smooth = m.known.round_trip;
         smooth = smooth == duration::zero() ? trip : (7 * smooth + trip) / 8;
         // A member is probed too seldom for the average to forget answers that waited out a pause.
@@ -132,6 +138,8 @@ private:
     static constexpr unsigned max_recoveries = 6;
     static constexpr duration recovery_memory = std::chrono::minutes(1);
     static constexpr unsigned max_tries = 3;
+    static constexpr std::size_t suspects_a_probe = 8, max_further_probes = 7; ///< in a period
+    static constexpr int transfer_gap = 3, max_extension = 60;                 ///< periods
 
     void ping(this_member& self, member& m) {
         if (m.tries == 0 && self.now() > m.recovered + recovery_memory) m.recoveries = 0;
@@ -254,11 +262,22 @@ private:
         // Two that have waited long enough stand for this one's patience.
         if (m.mourners[1] != nobody && health_ == 0)
             m.deadline = (std::min)(m.deadline, self.now() + self.settings.probe_interval);
+        next_burial_ = (std::min)(next_burial_, m.deadline);
+    }
+    static void extend_for_transfer(const this_member& self, member& m) {
+        const duration period = self.settings.probe_interval;
+        if (m.replaced || m.transferring <= m.suspected) return;
+        const time_point latest = m.suspected + max_extension * period;
+        m.deadline =
+            (std::max)(m.deadline, (std::min)(m.transferring + transfer_gap * period, latest));
     }
     void bury(this_member& self) {
+        time_point next = (time_point::max)();
         for (std::size_t at = 0; at < suspects_.size();) {
             member& m = *self.find(suspects_[at]);
+            extend_for_transfer(self, m);
             if (m.deadline > self.now()) {
+                next = (std::min)(next, m.deadline);
                 ++at;
                 continue;
             }
@@ -275,10 +294,17 @@ private:
             self.tell(event_kind::member_down, m);
             hints.start(m.number);
         }
+        next_burial_ = next;
+    }
+    // Where many have failed, as a zone does, others probably have too, so more are probed.
+    void begin_period(this_member& self) {
+        next_probe_ = self.now() + self.settings.probe_interval * (1 + static_cast<int>(health_));
+        const std::size_t further =
+            (std::min)(suspects_.size() / suspects_a_probe, max_further_probes);
+        for (std::size_t count = 0; count <= further; ++count) probe_next(self);
     }
     // Everybody once in a turn, in an order that is drawn anew for each turn.
     void probe_next(this_member& self) {
-        next_probe_ = self.now() + self.settings.probe_interval * (1 + static_cast<int>(health_));
         for (std::size_t left = 2 * self.links.roster.live().size(); left > 0; --left) {
             if (turn_.empty()) {
                 turn_ = self.links.roster.live();
@@ -298,7 +324,8 @@ private:
     std::vector<member_id> suspects_;
     std::vector<member_id> turn_; ///< who is still to be asked in this one
     time_point next_probe_{};
-    unsigned health_ = 0; ///< 0 well, 8 hardly heard
+    time_point next_burial_ = (time_point::max)(); ///< no suspicion ends before it
+    unsigned health_ = 0;                          ///< 0 well, 8 hardly heard
     unsigned late_row_ = 0;
     member_id last_helper_ = nobody; ///< that has reached any member
 };

@@ -8,6 +8,7 @@
 #include "member_search.hpp"
 #include "path_search.hpp"
 #include "roster_sync.hpp"
+#include "silent_seeds.hpp"
 #include "this_member.hpp"
 #include "unmet_members.hpp"
 
@@ -83,7 +84,7 @@ public:
     time_point deadline() const {
         if (self.leaving) return (time_point::max)();
         const bool gossips = is_telling_ || !detector.hints.empty();
-        return (std::min)({search_.deadline(), detector.deadline(self), paths.deadline(),
+        return (std::min)({search_.deadline(), detector.deadline(), paths.deadline(),
                            gossips ? next_gossip_ : (time_point::max)()});
     }
 
@@ -98,7 +99,8 @@ public:
         using status = enum receipt::status;
         links::arrival came;
         const status opened = self.links.receive(from, datagram, now(), came);
-        if (came.refused_one) refuse(came.crowds);
+        if (came.refused_one) refuse(from, came.crowds);
+        if (!came.own_spelling.empty()) silent_seeds_.on_own_address(came.own_spelling);
         if (opened == status::stale) ++self.counts.stale;
         if (came.outdated && !std::exchange(is_outdated_, true))
             self.tell(event_kind::secret_outdated, std::string(from));
@@ -119,6 +121,7 @@ public:
             if (!handle(m, came.what, came.message, into)) return status::malformed;
         } else if (m.listed && m.known.status != member_status::dead) {
             into.from = &m;
+            detector.note_payload(self, m, came.what, datagram.size());
         } else {
             ++self.counts.strangers;
         }
@@ -190,8 +193,9 @@ private:
             detector.ask(*self.find(live[(start + at) % live.size()]), now());
     }
     // No host keeps others out: its latest member makes room, and who was refused asks again.
-    void refuse(member_id crowds) {
+    void refuse(std::string_view newcomer, member_id crowds) {
         ++self.counts.refused_members;
+        self.report_full_roster(newcomer);
         member* most = self.links.roster.find(crowds);
         if (most == nullptr) return;
         if (most->listed) self.tell(event_kind::member_down, *most);
@@ -215,8 +219,8 @@ private:
                 carry_message message;
                 if (!read(message)) return false;
                 member* to = self.links.roster.find(message.run, message.address);
-                if (!from.live() || to == nullptr || !to->live()) return true;
-                self.send(*to, carried_message{message.datagram});
+                if (!from.live() || to == nullptr) return true;
+                if (to->live()) self.send(*to, carried_message{message.datagram});
                 self.send(from, carried_message{}); // who asks knows that it is heard itself
                 return true;
             }
@@ -257,6 +261,7 @@ private:
     }
     void hear(member& from, kind what, const probe_message& message) {
         from.has = message.has;
+        from.roster_hash = message.roster;
         if (reported_rosters) (*reported_rosters)[from.number] = message.roster;
         if ((message.flags & probe_message::doubts) != 0 && what == kind::ping) {
             ++self.counts.refutations;
@@ -385,6 +390,7 @@ private:
                 detector.drop(self, *other);
         }
         m.listed = true;
+        silent_seeds_.on_member();
         m.met = self.now();
         m.known.status = member_status::alive;
         self.links.roster.enliven(m);
@@ -460,6 +466,7 @@ private:
     }
     void seek() {
         search_.greet(self);
+        silent_seeds_.report(self);
         unmet_.expire(self);
         containers::column<member*> old;
         self.links.roster.for_each([&](member& each) {
@@ -475,6 +482,7 @@ private:
 
     roster_sync sync_;
     member_search search_;
+    silent_seeds silent_seeds_;
     unmet_members unmet_;
     containers::tree_set<std::string> greeted_; ///< after hints, in this interval
     containers::tree_set<std::string> requested_;

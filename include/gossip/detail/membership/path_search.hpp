@@ -81,7 +81,8 @@ private:
     static constexpr std::size_t sizes[] = {1200, 1000, this_member::any_path};
     static constexpr std::size_t control = 1; ///< the size that names a ping without padding
     static constexpr unsigned least_failures = 6, max_silent_rounds = 8;
-    static constexpr int pause = 5;           ///< periods between two searches
+    static constexpr unsigned failures_of_all_sizes = 16; ///< a lossy path must not look closed
+    static constexpr int pause = 5;                       ///< periods between two searches
     static constexpr int lossy_pause = 10;    ///< further ones on a path that is wide, but lossy
     static constexpr int widening_pause = 25; ///< further ones, unless datagrams get lost
 
@@ -113,15 +114,17 @@ private:
     static bool is_certain(const search& state, const member& to,
                            const failure_detector& detector) {
         if (state.largest != 0 && state.largest == to.limit_told) return true;
+        if (state.largest == 0 && to.limit_told != control)
+            return state.failures >= failures_of_all_sizes;
         return state.failures >= (std::max)(least_failures, detector.loss.by_chance());
     }
     /// `size` is 0 if only controls were answered.
     static void conclude(this_member& self, member& to, std::size_t size) {
         const bool is_narrow = size < self.settings.max_datagram;
         to.next_search = self.now() + pause * self.settings.probe_interval;
-        if (size == 0)
-            to.limit = (std::min)(to.limit, this_member::any_path);
-        else if (std::exchange(to.limit_told, size) != size && is_narrow)
+        if (size == 0) to.limit = (std::min)(to.limit, this_member::any_path);
+        const std::size_t answered = (std::max)(size, control);
+        if (std::exchange(to.limit_told, answered) != answered && is_narrow)
             self.tell(event_kind::path_limit, to, size);
     }
 

@@ -16,11 +16,12 @@ namespace joinery::gossip::detail {
 ///
 /// State      for each what comes next, and when.
 /// Invariant  a member is asked once at a time; at most `most` are.
-/// Cost       O(most).
+/// Cost       O(members being asked).
 /// Source     SWIM, Das et al. 2002.
 class probes {
 public:
-    static constexpr std::size_t most = 64;
+    static constexpr std::size_t most =
+        1024; ///< so that all of a zone that fails are asked at once
     enum class step : std::uint8_t { ping, ask_others, fail };
     struct due {
         member_id whom = nobody;

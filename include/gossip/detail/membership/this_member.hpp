@@ -72,6 +72,16 @@ public:
         next_report_ = now() + std::chrono::minutes(1);
         events.tell({event_kind::schema_differs, {}, std::string(address), {}, 0, {}});
     }
+    void report_full_roster(std::string_view newcomer) {
+        if (now() < next_roster_report_) return;
+        next_roster_report_ = now() + std::chrono::minutes(1);
+        events.tell({event_kind::member_unreachable,
+                     {},
+                     std::string(newcomer),
+                     {},
+                     settings.max_members,
+                     {"max_peers"}});
+    }
 
     // What it says of itself
     own_words words() const {
@@ -188,6 +198,7 @@ private:
     }
 
     time_point next_report_ = (time_point::min)();
+    time_point next_roster_report_ = (time_point::min)();
     std::uint32_t version_; ///< of its own words
     std::vector<std::byte> scratch_;
 };

@@ -204,6 +204,11 @@ public:
         return sweeps.request_routine(peer, now) || is_catching_up();
     }
 
+    /// Under writes, roots always differ, so a digest can only begin a session. Where none may
+    /// begin, digests would fill a thin link, and so keep the repair from ending.
+    bool is_digest_useless(const history& peer, bool has_session, time_point now) const {
+        return has_membership_ && repairs_ && (has_session || is_pausing(peer, now));
+    }
     /// The peer's session with this side finds what one of this side's would find.
     bool is_questioned_by(const history& peer, time_point now) const {
         return now < peer.questioned + interval_;
@@ -232,6 +237,9 @@ private:
 
     void hurry(time_point now) { eager_until_ = now + eager_intervals * interval_; }
 
+    bool is_pausing(const history& peer, time_point now) const {
+        return now < peer.repairing.next + busy_pause * interval_;
+    }
     bool is_transfer_due(const history& peer, const difference& found, time_point now) const {
         if (!repairs_ || !found.can_transfer || !found.same_types) return false;
         if (peer.has_sent_state || now < next_transfer_ || is_receiving(found.theirs)) return false;
@@ -249,8 +257,8 @@ private:
     /// Updates in flight explain a difference, unless the peer is new or something is missing.
     bool is_due_while_busy(history& peer, const difference& found, time_point now) const {
         if (peer.compared && !shortfall_.needs_repair(peer.comparisons)) return false;
+        if (is_pausing(peer, now)) return false;
         const duration pause = busy_pause * interval_;
-        if (now < peer.repairing.next + pause) return false;
         // A backlog of pulls may bring it all, but a member cannot keep repair away with one.
         if (((found.own.flags | found.theirs.flags) & standing::backlog) == 0) return true;
         if (now >= peer.yields_until + 8 * pause) peer.yields_until = now + pause;

@@ -105,8 +105,9 @@ public:
         member* from = with.peers.find(transfer_->source.from);
         transfer& its = *transfer_;
         const duration interval = with.peers.settings.interval;
-        if (from == nullptr || now >= (its.has_all ? its.deadline : its.heard + silence * interval))
-            return give_up(with);
+        if (from == nullptr) return give_up(with);
+        const duration timeout = silence * interval + 2 * from->known.round_trip;
+        if (now >= (its.has_all ? its.deadline : its.heard + timeout)) return give_up(with);
         if (now >= its.deadline) {
             const std::size_t most = (std::max)(its.most_entries, with.state.size());
             its.reach = max_periods * (most - std::exchange(its.most_entries, most));

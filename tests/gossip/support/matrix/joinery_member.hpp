@@ -12,6 +12,7 @@
 #include <cstring>
 #include <deque>
 #include <random>
+#include <set>
 #include <type_traits>
 #include <utility>
 
@@ -82,6 +83,7 @@ public:
     void poll_events() override {
         while (const auto event = node_.poll_event()) {
             if (event->kind == gossip::event_kind::handed_over) has_left_ = true;
+            count_false_deaths(*event);
             ++events_["event." + std::string(name_of(event->kind))];
         }
     }
@@ -157,6 +159,7 @@ public:
         JOINERY_ADD_COUNTER(repair_sessions);
         JOINERY_ADD_COUNTER(entries_repaired);
         JOINERY_ADD_COUNTER(state_transfers);
+        JOINERY_ADD_COUNTER(state_transfers_given_up);
         JOINERY_ADD_COUNTER(sweeps);
         JOINERY_ADD_COUNTER(sweeps_given_up);
         JOINERY_ADD_COUNTER(sweep_bytes_out);
@@ -170,6 +173,18 @@ public:
 
 private:
     static constexpr bool is_replica = std::is_same_v<Node, gossip::replica<maps>>;
+
+    /// A death was false if that very process is up again later.
+    void count_false_deaths(const gossip::event& event) {
+        const bool is_down = event.kind == gossip::event_kind::member_down;
+        if (!is_down && (event.kind != gossip::event_kind::member_up || dead_.empty())) return;
+        for (const auto& each : node_.members()) {
+            if (each.name != event.name) continue;
+            if (is_down && !each.live()) dead_.insert(each.id.value);
+            if (!is_down && each.live() && dead_.erase(each.id.value) != 0)
+                ++events_["false_deaths"];
+        }
+    }
 
     template <class Field, class Mutator>
     void update(write_id write, Field field, const Mutator& mutator) {
@@ -197,6 +212,7 @@ private:
     bool has_left_ = false;
     std::uint64_t last_birth_;
     named_numbers events_;
+    std::set<std::uint64_t> dead_; ///< replica ids
     gossip::watch_handle watch_;
     std::deque<gossip::store_request> stores_;
     std::map<write_id, gossip::ticket> tickets_;
