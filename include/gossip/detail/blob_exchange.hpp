@@ -70,7 +70,8 @@ struct blob_exchange {
                    peers.record_of(*its).sent_piece + peers.settings.interval > peers.now();
         };
         std::size_t given_up = 0;
-        for (const wire::digest& each : peers.blobs.overdue(peers.now(), given_up, is_busy)) {
+        for (const wire::digest& each :
+             peers.blobs.overdue(peers.now(), given_up, is_busy, deadline(peers))) {
             ++peers.stats.blob_retries;
             member* from = fetch_more(peers, each);
             if (from != nullptr && !is_busy(from->number)) peers.search_path(*from);

@@ -75,7 +75,7 @@ public:
     };
     containers::column<request> requests;
     bool listens = false; ///< somebody takes both
-    /// For a replica that catches up: a member's standing, a reply from it, or that its whole
+    /// For a member that catches up: a member's standing, a reply from it, or that its whole
     /// state has come.
     struct overheard_message {
         member_id from = nobody;
@@ -260,7 +260,7 @@ private:
             static_cast<std::uint16_t>(std::min<std::uint64_t>(units, 0xffff));
         tell_of_earlier_run(from);
         const bool is_reply = came.what == kind::ack;
-        if (!is_reply) dissemination.on_ping(peers, from);
+        if (!is_reply) dissemination.on_ping(peers, from, came.roster);
         if (theirs.root != state.root().lo) dissemination.tell_fresh(peers, from, theirs, is_reply);
         compare(state, from, theirs, is_reply);
         if (!peers.settings.repair && peers.record_of(from).differs)

@@ -163,8 +163,8 @@ TEST_CASE("what does not come is asked for eight times more, and then there is r
             if (next) CHECK(next->ranges.front().offset == 0);
             if (next) CHECK(next->ranges.size() == 32);
         }
-        CHECK(at.overdue(now + 999ms, given_up, is_idle).empty());
-        again += at.overdue(now + 1s, given_up, is_idle).size();
+        CHECK(at.overdue(now + 999ms, given_up, is_idle, start).empty());
+        again += at.overdue(now + 1s, given_up, is_idle, start).size();
     }
     CHECK(given_up == 2);
     CHECK(again == 16);
@@ -181,7 +181,7 @@ TEST_CASE("a piece that comes is progress: the count of vain questions begins an
     std::size_t given_up = 0;
     for (std::size_t each = 0; each < 20; ++each) {
         for (int vain = 0; vain < 8; ++vain)
-            CHECK(at.overdue(start + 1s, given_up, is_idle).size() == 1);
+            CHECK(at.overdue(start + 1s, given_up, is_idle, start).size() == 1);
         CHECK(!at.is_receiving());
         at.take({digest, each * 1000, std::span(sent).subspan(each * 1000, 1000)}, whole,
                 start + 1s);
@@ -190,12 +190,20 @@ TEST_CASE("a piece that comes is progress: the count of vain questions begins an
     CHECK(whole == sent);
 }
 
-TEST_CASE("a blob is not given up while its source is busy with others") {
+TEST_CASE("blobs whose source is busy are not given up, and many are asked for ever more seldom") {
     blobs at(most, most);
     at.accept(offer_of(1, most), 5);
     std::size_t given_up = 0;
+    const auto is_busy = [](auto source) { return source == 5; };
     for (int each = 0; each < 20; ++each)
-        CHECK(at.overdue(start, given_up, [](auto source) { return source == 5; }).size() == 1);
+        CHECK(at.overdue(start, given_up, is_busy, start).size() == 1);
+
+    at = blobs(most, most);
+    for (std::uint64_t each = 1; each <= 17; ++each) REQUIRE(at.accept(offer_of(each, 100), 5));
+    std::vector<int> asked;
+    for (int timeout = 1; timeout <= 50; ++timeout)
+        if (!at.overdue(start, given_up, is_busy, start).empty()) asked.push_back(timeout);
+    CHECK(asked == std::vector{1, 2, 4, 8, 16, 32, 48});
     CHECK(given_up == 0);
 }
 

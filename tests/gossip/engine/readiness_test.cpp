@@ -138,6 +138,24 @@ TEST_CASE("an engine catches up again after it has restored an older snapshot") 
     CHECK(all[1].state().size() == 500);
 }
 
+TEST_CASE("an engine without repair catches up with a state that no relay buffer holds") {
+    fleet::network net = fleet::settled(2, 1, [](gossip::config& config, std::size_t) {
+        config.repair = false;
+        config.relay_bytes = 2000;
+    });
+    for (int count = 0; count < 300; ++count) {
+        fleet::add(net, 0, "element number " + std::to_string(count));
+        net.run_for(100ms);
+    }
+    net.run_for(1min);
+    gossip::config config = fleet::config_of(2);
+    config.repair = false;
+    net.add(config.address, engine(config, 2));
+    net.engine(2).catch_up(3);
+    REQUIRE(net.run_until([&] { return net.engine(2).caught_up(); }, 10s));
+    CHECK(fleet::size_at(net, 2) == 300);
+}
+
 TEST_CASE("empty members do not vouch for each other while one of them receives a state") {
     cluster all;
     all.found(3000);

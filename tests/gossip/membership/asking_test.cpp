@@ -85,14 +85,14 @@ TEST_CASE("what is due first is done first, and who has answered is asked no mor
     CHECK(!at.take(start + 5s));
 }
 
-TEST_CASE("no more than 64 members are asked at once") {
+TEST_CASE("no more than 1,024 members are asked at once") {
     probes at;
-    for (member_id each = 1; each <= 100; ++each) at.begin(each, start);
-    CHECK(at.asks(64));
-    CHECK(!at.asks(65));
+    for (member_id each = 1; each <= 1100; ++each) at.begin(each, start);
+    CHECK(at.asks(1024));
+    CHECK(!at.asks(1025));
     at.end(1);
-    at.begin(65, start);
-    CHECK(at.asks(65));
+    at.begin(1025, start);
+    CHECK(at.asks(1025));
 }
 
 TEST_CASE("a question is open until it is closed, too old, or one of more than 4,096") {

@@ -358,14 +358,15 @@ TEST_CASE("the largest datagram that reaches a member is searched for, and told 
         std::erase_if(at.sizes, [](std::size_t size) { return size < 500; });
         const auto told = at.events();
         for (const auto& each : told)
-            if (each.kind == event_kind::path_limit) CHECK(each.amount == other.limit);
+            if (each.kind == event_kind::path_limit)
+                CHECK(each.amount == (path < 500 ? 0 : other.limit));
         CHECK(its.paths.empty());
         return std::tuple(at.sizes, other.limit, count_of(told, event_kind::path_limit));
     };
     // The second round tries every size, and four more try those that got no answer.
-    const auto rounds = [](const sizes& unanswered) {
+    const auto rounds = [](const sizes& unanswered, int more = 4) {
         sizes all{1400, 1400, 1200, 1000, 500};
-        for (int round = 0; round < 4; ++round)
+        for (int round = 0; round < more; ++round)
             all.insert(all.end(), unanswered.begin(), unanswered.end());
         return all;
     };
@@ -373,7 +374,8 @@ TEST_CASE("the largest datagram that reaches a member is searched for, and told 
     CHECK(search(1399) == std::tuple(rounds({1400}), 1200U, 1U));
     CHECK(search(1100) == std::tuple(rounds({1400, 1200}), 1000U, 1U));
     CHECK(search(999) == std::tuple(rounds({1400, 1200, 1000}), 500U, 1U));
-    CHECK(search(400) == std::tuple(rounds({1400, 1200, 1000, 500}), 500U, 0U));
+    // It takes longer to be sure that no size passes.
+    CHECK(search(400) == std::tuple(rounds({1400, 1200, 1000, 500}, 14), 500U, 1U));
     // If it answers nothing at all, that says nothing of the path.
     CHECK(std::get<1>(search(1400, false)) == 1400U);
 }

@@ -241,6 +241,19 @@ TEST_CASE("a member that dies or goes deaf during a transfer on a slow link is d
     }
 }
 
+TEST_CASE("the small updates of a deaf member are not taken for a transfer, with any frame") {
+    for (const std::uint64_t seed : gossip_test::seeds(4)) {
+        const std::string deaf = "max_datagram=120 size=8 seconds=8 timeout=0 0:cut:all:4 seed=";
+        // The deaf member needs longer to give up the others.
+        CHECK(count_events("member_down", "n5-r30-all", deaf + std::to_string(seed)) >= 4);
+    }
+}
+
+TEST_CASE("values that are larger than a frame are not asked for again while others arrive") {
+    for (result& run : check_runs("serial-small-frames", {{"settle", 100'000}}))
+        CHECK(run.statistics["bytes_of_kind_11"] < 250'000);
+}
+
 TEST_CASE("digests do not keep a repair from ending on thin uplinks") {
     for (result& run : check_runs("thin-uplinks-evicted", {{"settle", 3000}}))
         CHECK(run.statistics["bytes_of_kind_1"] < 500'000);

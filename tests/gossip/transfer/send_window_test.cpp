@@ -65,11 +65,11 @@ TEST_CASE("a trial keeps the queue of a slow link short, and costs a fast one a 
         REQUIRE(slow.queue_delay() <= 1500ms);
     }
     CHECK(slow.run_for(10s) >= 48);
-    CHECK((slow.window.passed_at() != rtt));
+    CHECK((slow.window.passed_trip() != rtt));
 
     CHECK(fast.run_for(rtt) == 4);
     CHECK(fast.run_for(rtt) >= initial_datagrams);
-    CHECK((fast.window.passed_at() == rtt));
+    CHECK((fast.window.passed_trip() == rtt));
 }
 
 TEST_CASE("a slow link does not pass its trial by losing the first datagram") {
@@ -87,7 +87,7 @@ TEST_CASE("a link whose peer was only busy passes a later trial") {
     link.queue_end += 1s;
     link.run_for(1100ms);
     link.run_for(3 * rtt);
-    CHECK((link.window.passed_at() == rtt));
+    CHECK((link.window.passed_trip() == rtt));
 }
 
 TEST_CASE("a trial is repeated if the pings before it had waited in a queue") {

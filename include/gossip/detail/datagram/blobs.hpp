@@ -10,6 +10,7 @@
 #include "message.hpp"
 
 #include <algorithm>
+#include <bit>
 #include <cstddef>
 #include <cstdint>
 #include <iterator>
@@ -108,7 +109,7 @@ public:
         each.pieces.try_emplace(piece.offset,
                                 std::vector<std::byte>(piece.bytes.begin(), piece.bytes.end()));
         each.have += piece.bytes.size();
-        each.tries = 0;
+        each.tries = each.timeouts = 0;
         each.deadline = deadline;
         if (each.have < each.length) return progress::more;
         whole.clear();
@@ -127,13 +128,17 @@ public:
     }
 
     /// Overdue fetches: those to ask for again. Those without progress are given up, unless their
-    /// first source is busy with other blobs.
+    /// first source is busy with other blobs. If they are many, their retries would fill a slow
+    /// link, so most are postponed until `later`.
     containers::column<wire::digest> overdue(time_point now, std::size_t& given_up,
-                                             containers::function_ref<bool(member_id)> is_busy) {
+                                             containers::function_ref<bool(member_id)> is_busy,
+                                             time_point later) {
         containers::column<wire::digest> again;
         for (auto at = fetched_.begin(); at != fetched_.end();) {
             if (at->second.deadline > now) {
                 ++at;
+            } else if (is_busy(at->second.sources.front()) && is_postponed(at->second)) {
+                (at++)->second.deadline = later;
             } else if (!is_busy(at->second.sources.front()) && ++at->second.tries > max_tries) {
                 ++given_up;
                 forget(at++);
@@ -162,9 +167,9 @@ private:
     static constexpr std::size_t large = std::size_t{2} << 20U;
     static constexpr std::size_t window = 256,
                                  batch = 32; ///< pieces asked for: in all, and at once
-    static constexpr std::size_t max_sources = 8;
+    static constexpr std::size_t max_sources = 8, few_fetches = 16;
     static constexpr std::size_t max_fetching = 4;
-    static constexpr unsigned max_tries = 8;
+    static constexpr unsigned max_tries = 8, max_backoff = 16;
     static constexpr std::size_t least_cost = 1024; // of a fetch, so that many small ones are few
     static constexpr std::size_t least_piece = 128; // on the average; no datagram is so small
 
@@ -182,9 +187,16 @@ private:
         std::vector<member_id> sources;
         time_point deadline = (time_point::min)();
         unsigned tries = 0;
+        unsigned timeouts = 0; ///< since its last piece, while the source was busy
     };
     using fetches = containers::tree_map<wire::digest, fetch>;
 
+    /// All but the first, second, fourth and so on of its timeouts, while many blobs wait.
+    bool is_postponed(fetch& each) const {
+        if (fetched_.size() <= few_fetches) return false;
+        ++each.timeouts;
+        return !std::has_single_bit(each.timeouts) && each.timeouts % max_backoff != 0;
+    }
     void drop_served(const wire::digest& digest) {
         const auto at = served_.find(digest);
         if (at == served_.end()) return;

@@ -92,8 +92,8 @@ public:
         bool other_state = false;  ///< a greeting was refused for the name of its state
         bool refused_one = false;  ///< there is no room for a newcomer
         member_id crowds = nobody; ///< who is to make room for the next one
-        std::string_view
-            own_spelling; ///< the address of a hello that has come back to this process
+        std::string newcomer;      ///< its address, if it was refused
+        std::string own_spelling;  ///< the address of a hello that has come back here
     };
     status receive(std::string_view from, bytes_view datagram, time_point now, arrival& made) {
         if (datagram.size() < link::head_bytes + link::code_bytes) return status::malformed;
@@ -338,6 +338,7 @@ private:
             });
             if (worst == nullptr) {
                 made.refused_one = true;
+                made.newcomer = address;
                 made.crowds = one_of_most(address);
                 return nullptr;
             }

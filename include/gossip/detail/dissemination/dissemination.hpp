@@ -200,8 +200,8 @@ public:
     }
     bool news_is_due(const peer_table& peers) const { return peers.now() >= next_news_; }
     bool may_tell(const peer_table& peers) const { return peers.now() >= next_turn_; }
-    void on_ping(peer_table& peers, const member& from) {
-        if (peers.settings.membership) neighbourhood_.on_ping(peers, from);
+    void on_ping(peer_table& peers, const member& from, std::uint32_t its_roster) {
+        if (peers.settings.membership) neighbourhood_.on_ping(peers, from, its_roster);
     }
     /// The member lacks something, or this one does: the latest items may be that.
     /// Under the tree they are mostly in flight, unless the member's state has stopped changing.

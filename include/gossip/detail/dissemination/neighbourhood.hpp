@@ -45,8 +45,8 @@ public:
         neighbours(peers);
         return has_leaves_;
     }
-    void on_ping(peer_table& peers, const member& from) {
-        if (note_ping(peers, from)) roster_changes_ = outdated;
+    void on_ping(peer_table& peers, const member& from, std::uint32_t its_roster) {
+        if (note_ping(peers, from, its_roster)) roster_changes_ = outdated;
     }
     /// Null if there is none.
     const member* grafted(peer_table& peers) const {

@@ -41,19 +41,13 @@ public:
     void on_loss() {
         if (flight_) flight_->start = flight_->first_end;
     }
-    /// True if the report is of the flight that gives the first estimate.
-    bool on_report(std::uint64_t reported, std::uint64_t sent, duration trip, time_point now) {
-        if (!flight_ || reported < flight_->first_end) return false;
-        if (flight_->end == 0) {
-            flight_->end = sent;
-            flight_->is_first = rate_ == 0;
-            // If a probe was lost, the flight seems to take long, but the trip does not.
-            if (rate_ == 0) note(flight_->first_end - flight_->start, trip);
-        }
+    void on_report(std::uint64_t reported, std::uint64_t sent, duration trip, time_point now) {
+        if (!flight_ || reported < flight_->first_end) return;
+        if (flight_->end == 0) flight_->end = sent;
+        // If a probe was lost, the flight seems to take long, but the trip does not.
+        if (rate_ == 0) note(flight_->first_end - flight_->start, trip);
         note(reported - flight_->start, now - flight_->started);
-        const bool is_first = flight_->is_first && rate_ != 0;
         if (reported >= flight_->end) flight_.reset();
-        return is_first;
     }
 
 private:
@@ -61,7 +55,6 @@ private:
         time_point started;
         std::uint64_t start = 0, first_end = 0; ///< of its first datagram
         std::uint64_t end = 0;                  ///< 0 until that is reported
-        bool is_first = false;
     };
 
     void note(std::uint64_t bytes, duration taken) {

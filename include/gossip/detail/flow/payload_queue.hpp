@@ -49,9 +49,12 @@ public:
         const std::size_t enough = 2 * at->second.window.size() / datagram_;
         return at->second.waiting[1].size() < (std::min)(enough, most / 8 + 1);
     }
-    bool is_merely_slow(member_id to) const {
+    bool is_slow(member_id to) const {
         const auto at = lanes_.find(to);
-        return at != lanes_.end() && at->second.window.is_merely_slow();
+        return at != lanes_.end() && at->second.window.is_slow();
+    }
+    bool is_merely_slow(member_id to) const {
+        return is_slow(to) && !lanes_.at(to).window.has_lost();
     }
     /// 0 if no lane is in use.
     std::size_t least_window() const {
@@ -66,7 +69,7 @@ public:
              std::span<const std::uint64_t> its_marks) {
         const auto [at, fresh] = lanes_.insert(to.number); // a spare one brings its memory along
         lane& its = at->second;
-        if (fresh) its.window = send_window(datagram_, to.known.round_trip, to.passed_trial_at);
+        if (fresh) its.window = send_window(datagram_, to.known.round_trip, to.trial_trip);
         if (to.takes_guards) its.window.require_trial(to.least_round_trip);
         auto& queue = its.waiting[rank == priority::news ? 0 : 1];
         entry& last = queue.next();
@@ -120,7 +123,7 @@ public:
         const auto at = lanes_.find(from.number);
         if (at == lanes_.end()) return;
         if (at->second.window.take(report, now)) ++stats.slowdowns;
-        from.passed_trial_at = at->second.window.passed_at();
+        from.trial_trip = shortened(at->second.window.passed_trip());
     }
 
     void tick(time_point now) {

@@ -44,12 +44,12 @@ struct flow_report {
 class send_window {
 public:
     send_window() = default;
-    /// `trip` is that of the member's pings. `passed_at` is that of an earlier window to it.
-    send_window(std::size_t datagram, duration trip, duration passed_at = (duration::max)())
+    /// `trip` is that of the member's pings. `passed_trip` is that of an earlier window to it.
+    send_window(std::size_t datagram, duration trip, duration passed_trip = (duration::max)())
         : datagram_(datagram),
           size_(initial * datagram),
           round_size_(size_),
-          tried_at_(passed_at),
+          trial_trip_(passed_trip),
           least_(std::clamp<duration>(trip, std::chrono::microseconds(1), longest_trip)),
           fastest_(least_),
           latest_(least_) {}
@@ -57,19 +57,19 @@ public:
     /// `idle_trip` is the least round trip of all pings. A trial is repeated if that turns out far
     /// shorter, since the pings had then waited in a queue, which has made the link look fast.
     void require_trial(duration idle_trip) {
-        if (idle_trip < fast_trip || idle_trip >= tried_at_ / 2) return;
-        tried_at_ = idle_trip;
+        if (idle_trip < fast_trip || idle_trip >= trial_trip_ / 2) return;
+        trial_trip_ = idle_trip;
         trial_.emplace(idle_trip);
     }
     /// The idle trip with which the link has passed a trial; the maximum if it has not.
-    duration passed_at() const { return trial_ ? (duration::max)() : tried_at_; }
+    duration passed_trip() const { return trial_ ? (duration::max)() : trial_trip_; }
 
     std::size_t size() const { return size_; }
-    /// Whether the link has lost nothing, and is slow or may turn out to be.
-    bool is_merely_slow() const {
-        return missing_ == 0 && trial_ &&
-               (trial_->awaits_first_report() || least_size_ == least_if_slow);
+    /// Whether the link is slow, or a trial that has just begun may show that.
+    bool is_slow() const {
+        return trial_ && (trial_->awaits_first_report() || least_size_ == least_if_slow);
     }
+    bool has_lost() const { return missing_ != 0; }
 
     bool is_half_full() const { return 2 * in_flight() >= size_; }
     bool allows(time_point now) {
@@ -117,7 +117,7 @@ public:
         least_ = std::clamp<duration>(trip, std::chrono::microseconds(1), least_);
         fastest_ = (std::min)(fastest_, least_);
         round_least_ = (std::min)(round_least_, trip);
-        if (trial_) follow_trial(trial_->on_report(upto, sent_, trip, now));
+        if (trial_) follow_trial(upto, trip, now);
         grow(delivered, trip - least_);
         const bool had_shrunk = has_shrunk_;
         const bool is_queued = trip > 2 * fastest_ + 10 * target_floor;
@@ -143,7 +143,7 @@ private:
 
     static constexpr std::size_t max_calm = 8; ///< rounds; then it doubles in each, not by 1/8
     static constexpr duration target_floor = std::chrono::milliseconds(10); ///< a busy turn
-    /// A link that needs a second for the initial window needs longer than this for a ping.
+    /// A link that needs a second for 32 datagrams of 1,400 bytes needs longer for a ping.
     static constexpr duration fast_trip = std::chrono::milliseconds(3);
     static constexpr duration longest_trip = std::chrono::minutes(1);
 
@@ -164,13 +164,15 @@ private:
 
     /// A link passes if it carries the initial window in a second. Any other starts with half a
     /// second of its time, since other members may share it.
-    void follow_trial(bool is_first_flight) {
+    void follow_trial(std::uint64_t reported, duration trip, time_point now) {
+        const bool had_rate = trial_->rate() != 0;
+        trial_->on_report(reported, sent_, trip, now);
         const std::uint64_t rate = trial_->rate();
         if (rate >= initial * datagram_) {
             size_ = round_size_ = (std::max)(size_, initial * datagram_);
             least_size_ = least;
             trial_.reset();
-        } else if (is_first_flight) {
+        } else if (rate != 0 && !had_rate) {
             size_ = round_size_ = (std::max)(wire::as_size(rate / 2), least_if_slow * datagram_);
             least_size_ = size_ < 2 * least * datagram_ ? least_if_slow : least;
         }
@@ -246,7 +248,7 @@ private:
     bool has_shrunk_ = false;
 
     std::optional<link_trial> trial_; ///< unless the link is known to be fast
-    duration tried_at_{0};
+    duration trial_trip_{0};
 
     duration least_{0};   ///< of the path as it is now
     duration fastest_{0}; ///< ever

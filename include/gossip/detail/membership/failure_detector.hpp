@@ -24,7 +24,7 @@ namespace joinery::gossip::detail {
 ///            members for the others.
 /// Invariant  a member is dead only after it has left questions of this process unanswered for the
 ///            time of a suspicion, whatever others say. A transfer from it extends that time.
-/// Cost       one ping a period, or up to eight while many are suspected, and `helpers` more for one
+/// Cost       one ping a period, or up to eight while many are suspected; `helpers` more for each
 ///            that is not answered in time. If those keep silent too, a partition_check follows.
 /// Source     SWIM, Das et al. 2002; Lifeguard, Dadgar et al. 2017.
 class failure_detector {
@@ -82,17 +82,23 @@ public:
     /// The helper has brought a datagram from the member, so it reaches both ends.
     void note_helper(member& from, member_id helper) { from.helper = last_helper_ = helper; }
 
-    /// On a slow link, the member's answers may be queued behind this datagram. Small updates do
-    /// not count, because a member that hears nothing keeps pushing them.
+    /// On a slow link, a suspect's answers may be queued behind its transfer. Small updates do not
+    /// count, because a member that hears nothing keeps pushing them.
     static void note_payload(const this_member& self, member& from, kind what, std::size_t bytes) {
-        if (is_of_transfers(what) || 2 * bytes > self.settings.max_datagram)
-            from.transferring = self.now();
+        if (from.known.status != member_status::suspect || from.replaced) return;
+        const bool is_large = bytes > (std::max)(self.settings.max_datagram / 2, largest_push);
+        if (!is_of_transfers(what) && !is_large) return;
+        const duration period = self.settings.probe_interval;
+        const time_point latest = from.suspected + max_extension * period;
+        from.transfers = true;
+        from.deadline =
+            (std::max)(from.deadline, (std::min)(self.now() + transfer_gap * period, latest));
     }
 
     /// It has answered a question, after so long.
     void answered(this_member& self, member& m, duration trip) {
         trips.note(trip);
-        m.least_round_trip = (std::min)(m.least_round_trip, trip);
+        m.least_round_trip = (std::min)(m.least_round_trip, shortened(trip));
         duration& smooth = m.known.round_trip;
         smooth = smooth == duration::zero() ? trip : (7 * smooth + trip) / 8;
         // A member is probed too seldom for the average to forget answers that waited out a pause.
@@ -135,9 +141,10 @@ public:
 private:
     static constexpr unsigned max_health = 8;
     static constexpr unsigned min_unhelped_row = 2;
-    static constexpr unsigned max_recoveries = 6;
+    static constexpr std::uint8_t max_recoveries = 6;
     static constexpr duration recovery_memory = std::chrono::minutes(1);
     static constexpr unsigned max_tries = 3;
+    static constexpr std::size_t largest_push = 128; ///< bytes of a datagram with a small update
     static constexpr std::size_t suspects_a_probe = 8, max_further_probes = 7; ///< in a period
     static constexpr int transfer_gap = 3, max_extension = 60;                 ///< periods
 
@@ -218,7 +225,8 @@ private:
     }
     void recover(this_member& self, member& m) {
         const bool was_dead = !m.live();
-        m.recoveries = was_dead ? max_recoveries : (std::min)(m.recoveries + 1, max_recoveries);
+        if (was_dead) m.recoveries = max_recoveries;
+        if (m.recoveries < max_recoveries) ++m.recoveries;
         m.recovered = self.now();
         m.known.status = member_status::alive;
         std::erase(suspects_, m.number);
@@ -236,6 +244,7 @@ private:
         m.known.status = member_status::suspect;
         m.suspected = self.now();
         m.witnesses = m.mourners = {};
+        m.transfers = false;
         suspects_.push_back(m.number);
         watch(self, m);
         self.tell(event_kind::member_suspect, m);
@@ -248,7 +257,7 @@ private:
         };
         note(of.witnesses);
         if (is == hint::state::dead) note(of.mourners);
-        watch(self, of);
+        if (!of.transfers) watch(self, of);
     }
     // When a suspicion ends: the sooner the more have found the same, and later where this process
     // is not well or the member has answered after all before.
@@ -264,18 +273,10 @@ private:
             m.deadline = (std::min)(m.deadline, self.now() + self.settings.probe_interval);
         next_burial_ = (std::min)(next_burial_, m.deadline);
     }
-    static void extend_for_transfer(const this_member& self, member& m) {
-        const duration period = self.settings.probe_interval;
-        if (m.replaced || m.transferring <= m.suspected) return;
-        const time_point latest = m.suspected + max_extension * period;
-        m.deadline =
-            (std::max)(m.deadline, (std::min)(m.transferring + transfer_gap * period, latest));
-    }
     void bury(this_member& self) {
         time_point next = (time_point::max)();
         for (std::size_t at = 0; at < suspects_.size();) {
             member& m = *self.find(suspects_[at]);
-            extend_for_transfer(self, m);
             if (m.deadline > self.now()) {
                 next = (std::min)(next, m.deadline);
                 ++at;

@@ -94,12 +94,14 @@ public:
         kind what = kind::ping;
         bytes_view message;    ///< without its kind; of a ping or an ack what others have added
         std::size_t bytes = 0; ///< of all that was said; of a greeting those of the datagram
+        std::uint32_t roster =
+            0; ///< of a ping or an ack: a hash of all that are live for its sender
     };
     enum receipt::status receive(std::string_view from, bytes_view datagram, incoming& into) {
         using status = enum receipt::status;
         links::arrival came;
         const status opened = self.links.receive(from, datagram, now(), came);
-        if (came.refused_one) refuse(from, came.crowds);
+        if (came.refused_one) refuse(came.newcomer, came.crowds);
         if (!came.own_spelling.empty()) silent_seeds_.on_own_address(came.own_spelling);
         if (opened == status::stale) ++self.counts.stale;
         if (came.outdated && !std::exchange(is_outdated_, true))
@@ -195,8 +197,9 @@ private:
     // No host keeps others out: its latest member makes room, and who was refused asks again.
     void refuse(std::string_view newcomer, member_id crowds) {
         ++self.counts.refused_members;
-        self.report_full_roster(newcomer);
         member* most = self.links.roster.find(crowds);
+        const bool is_restart = most != nullptr && most->known.address == newcomer;
+        if (!is_restart) self.report_full_roster(newcomer);
         if (most == nullptr) return;
         if (most->listed) self.tell(event_kind::member_down, *most);
         detector.drop(self, *most);
@@ -213,6 +216,7 @@ private:
                 const bool bears = (message.flags & probe_message::filled) == 0 && !rest.empty();
                 if (bears && from.live()) into.from = &from;
                 into.message = rest;
+                into.roster = message.roster;
                 return true;
             }
             case kind::carry: {
@@ -261,7 +265,6 @@ private:
     }
     void hear(member& from, kind what, const probe_message& message) {
         from.has = message.has;
-        from.roster_hash = message.roster;
         if (reported_rosters) (*reported_rosters)[from.number] = message.roster;
         if ((message.flags & probe_message::doubts) != 0 && what == kind::ping) {
             ++self.counts.refutations;

@@ -124,7 +124,8 @@ private:
             const member& each = *peers.find(number);
             const bool rests =
                 (flags & standing::quiet) != 0 && each.schema == peers.members.self.schema;
-            if (rests && (turns_behind_ < settling || !peers.can_sweep(each))) continue;
+            const bool awaits_repair = turns_behind_ < settling || !peers.can_sweep(each);
+            if (rests && peers.settings.repair && awaits_repair) continue;
             if (rank_of(flags) == compared_ && peers.chance().below(++offered) == 0) chosen = &each;
         }
         return chosen;

@@ -16,7 +16,7 @@ namespace joinery::gossip::detail {
 ///
 /// State      a survey for each field that is not settled, the one to be asked next first.
 /// Cost       two questions an interval; a busy member answers four.
-template <class = void> // so that only a program with a replica compiles it
+template <class = void> // so that only a program with an engine compiles it
 class comparison {
 public:
     enum class outcome : std::uint8_t { running, complete, given_up };

@@ -207,7 +207,8 @@ public:
     /// Under writes, roots always differ, so a digest can only begin a session. Where none may
     /// begin, digests would fill a thin link, and so keep the repair from ending.
     bool is_digest_useless(const history& peer, bool has_session, time_point now) const {
-        return has_membership_ && repairs_ && (has_session || is_pausing(peer, now));
+        if (!has_membership_ || !repairs_ || !shortfall_.items_arrive()) return false;
+        return has_session || is_pausing(peer, now);
     }
     /// The peer's session with this side finds what one of this side's would find.
     bool is_questioned_by(const history& peer, time_point now) const {

@@ -43,8 +43,9 @@ public:
     /// In such an interval, any one member is compared with, for a loss that has left no trace.
     bool is_check_due() const { return intervals_ % period == 0; }
 
+    bool items_arrive() const { return since_item_ < lull; }
     /// Whether items arrive, and none was given up lately. They may then bring what a repair does.
-    bool gossip_works() const { return since_item_ < lull && since_loss_ >= lull; }
+    bool gossip_works() const { return items_arrive() && since_loss_ >= lull; }
 
     /// Takes the items received and given up so far, and the gaps among them now. True if there is
     /// a new gap that has not closed in time.

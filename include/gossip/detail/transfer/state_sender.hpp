@@ -43,10 +43,9 @@ public:
             const member* to = with.peers.find(each.first);
             if (to == nullptr || with.peers.now() > its.heard + patience * interval(with))
                 return true;
-            if (flush(with.peers, *to, its) && !its.cursor.done() && !its.outbox.is_full()) {
+            flush(with.peers, *to, its);
+            if (!its.cursor.done() && !its.outbox.is_full() && with.peers.has_room(*to))
                 cut(with, *to, its);
-                flush(with.peers, *to, its);
-            }
             return false;
         });
     }
@@ -114,14 +113,13 @@ private:
         std::vector<std::byte> record{static_cast<std::byte>(what)};
         record.insert(record.end(), body.begin(), body.end());
         its.outbox.add(peers, to, record);
+        flush(peers, to, its);
         return true;
     }
-    /// True if the lane has taken all chunks, and has room for more. On a slow link, a whole piece
-    /// would wait there until it is dropped for its age.
-    static bool flush(peer_table& peers, const member& to, transfer& its) {
-        for (; peers.has_room(to); its.outbox.send_next(peers, to))
-            if (!its.outbox.has_unsent()) return true;
-        return false;
+    /// On a slow link, a whole piece would wait in the lane until it is dropped for its age.
+    static void flush(peer_table& peers, const member& to, transfer& its) {
+        while (its.outbox.has_unsent() && (!peers.payload.is_slow(to.number) || peers.has_room(to)))
+            its.outbox.send_next(peers, to);
     }
 
     containers::tree_map<member_id, transfer> transfers_;

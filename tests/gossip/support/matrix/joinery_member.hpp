@@ -244,6 +244,7 @@ void configure(Config& config, const member_options& given) {
     config.relay_bytes = given.relay_bytes.value_or(config.relay_bytes);
     config.push_bytes = given.push_bytes.value_or(config.push_bytes);
     config.bulk_bytes = given.bulk_bytes.value_or(config.bulk_bytes);
+    config.max_datagram = given.max_datagram.value_or(config.max_datagram);
     if constexpr (requires { config.spanning_tree; })
         config.spanning_tree = given.spanning_tree.value_or(config.spanning_tree);
     if constexpr (requires { config.compression; })

@@ -38,6 +38,7 @@ struct member_options {
     bool catch_up = false; ///< an engine calls catch_up(), as a replica always does
     duration interval = std::chrono::milliseconds(200);
     std::optional<std::size_t> relay_bytes = {}, push_bytes = {}, bulk_bytes = {};
+    std::optional<std::size_t> max_datagram = {};
     std::optional<unsigned> fanout = {};
     std::optional<bool> spanning_tree = {}, compression = {};
 };

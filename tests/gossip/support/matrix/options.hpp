@@ -122,6 +122,7 @@ inline void set_option(options& all, const std::string& name, const std::string&
         {"relay_bytes", [&] { all.member.relay_bytes = parse_count(value); }},
         {"push_bytes", [&] { all.member.push_bytes = parse_count(value); }},
         {"bulk_bytes", [&] { all.member.bulk_bytes = parse_count(value); }},
+        {"max_datagram", [&] { all.member.max_datagram = parse_count(value); }},
         {"spanning_tree", [&] { all.member.spanning_tree = flag(); }},
         {"compression", [&] { all.member.compression = flag(); }},
         {"hub", [&] { all.hub = parse_count(value); }},
