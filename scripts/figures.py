@@ -132,6 +132,10 @@ def across_zones(scene: str, value_bytes: int) -> Line:
     return [Figure((row,), 0), Figure((row,), scale=1 / value_bytes)]
 
 
+def seconds_to_settle(scene: str) -> Line:
+    return [Figure((f"{scene}: settle, median",), 0, scale=1e-3)]
+
+
 def busy_delays(*scenarios: str) -> Line:
     return fixed(0, *each("{}: delay_p99, median", scenarios))
 
@@ -148,6 +152,15 @@ GOSSIP: Tables = {
     "900 values a second": across_zones("zones3-n24-r900", 200),
     "a member restarts every": across_zones("zones3-restarts", 200),
     "51 members in 17 zones": across_zones("zones17-n51", 200),
+    "the longest delay in a star of 20": fixed(0, "star-n20: delay_max, median"),
+    "the same in a star of 40": fixed(0, "star-n40: delay_max, median"),
+    "the same in a star of 20": fixed(0, "star-n20-lossy: delay_max, median"),
+    "a join of 252 kB at 115,200": seconds_to_settle("serial-join"),
+    "the same at 9,600": seconds_to_settle("serial-join-9600"),
+    "four such joins": seconds_to_settle("thin-uplink-joins"),
+    "one value of 200 kB": seconds_to_settle("serial-blob"),
+    "a join of 1,000 values": seconds_to_settle("serial-join-small"),
+    "the same in frames": seconds_to_settle("serial-small-frames"),
     "an update reaches 100 nodes": fixed(1, "rounds to all, p99, N=100, loss 0 %"),
     "the same with 30 % loss": fixed(1, "rounds to all, p99, N=100, loss 30 %"),
     "an update reaches 1,000 nodes": ["seconds to all, mean, world"],

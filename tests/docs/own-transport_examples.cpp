@@ -23,15 +23,16 @@ namespace own_transport_examples {
 #if __has_include("own-transport_examples.inc")
 #include "own-transport_examples.inc"
 
-TEST_CASE("three processes count their visits over UDP, and one hands over on SIGINT") {
+TEST_CASE("three processes count their visits over UDP, and one is replaced after SIGINT") {
     const extras_test::scratch folder;
     const std::string ip = extras_test::own_address();
     const auto start = [&](const std::string& name, const std::string& port) {
-        std::vector<std::string> words{"cart", name, ip + port, ip + ":7001"};
+        std::vector<std::string> words{"cart", name, ip + port};
+        for (const char* each : {":7001", ":7002", ":7003"}) words.push_back(ip + each);
         std::vector<char*> argv;
         for (std::string& each : words) argv.push_back(each.data());
         return extras_test::child(folder.path() / name,
-                                  [&] { return example_1::main(4, argv.data()); });
+                                  [&] { return example_1::main(6, argv.data()); });
     };
     extras_test::child anna = start("anna", ":7001");
     const extras_test::child bert = start("bert", ":7002");
@@ -43,7 +44,10 @@ TEST_CASE("three processes count their visits over UDP, and one hands over on SI
     anna.signal(SIGINT);
     CHECK(anna.wait() == 0);
     const std::string successor = anna.line_behind("handed_over ");
-    CHECK((successor == "bert" || successor == "cleo"));
+    CHECK((successor.starts_with("bert ") || successor.starts_with("cleo ")));
+
+    const extras_test::child dora = start("dora", ":7001");
+    CHECK(dora.line_behind("4 visits").empty());
 }
 #endif
 
