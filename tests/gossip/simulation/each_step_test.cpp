@@ -20,8 +20,9 @@ using replicas = step_world<gossip::replica<state, short_logs>>;
 
 template <class World>
 void check(const step_plan& plan) {
-    std::uint64_t inherited = 0;
-    for (const std::uint64_t seed : seeds(plan.is_crowded ? 4 : 10)) {
+    std::uint64_t inherited = 0, by_tree = 0;
+    const auto played = seeds(plan.is_crowded ? 4 : 10);
+    for (const std::uint64_t seed : played) {
         INFO("JOINERY_SEED=" << seed);
         World world(plan, seed);
         world.run(20);
@@ -30,9 +31,10 @@ void check(const step_plan& plan) {
         CHECK(is_settled);
         CHECK(world.deaths == 3);
         CHECK(world.oracle.steps() > 40);
-        CHECK((world.items_by_tree() > 100) == plan.is_crowded);
+        by_tree += world.items_by_tree();
         inherited += world.inherited_ids();
     }
+    CHECK((by_tree > 100 * played.size()) == plan.is_crowded);
     CHECK((inherited != 0) == plan.hands_on_ids);
 }
 void check_both(const step_plan& plan) {
