@@ -94,8 +94,8 @@ public:
         kind what = kind::ping;
         bytes_view message;    ///< without its kind; of a ping or an ack what others have added
         std::size_t bytes = 0; ///< of all that was said; of a greeting those of the datagram
-        std::uint32_t roster =
-            0; ///< of a ping or an ack: a hash of all that are live for its sender
+        /// Of a ping or an ack: a hash of the members that are live for its sender.
+        std::uint32_t roster = 0;
     };
     enum receipt::status receive(std::string_view from, bytes_view datagram, incoming& into) {
         using status = enum receipt::status;

@@ -20,8 +20,7 @@ namespace joinery::gossip::detail {
 /// Source     SWIM, Das et al. 2002.
 class probes {
 public:
-    static constexpr std::size_t most =
-        1024; ///< so that all of a zone that fails are asked at once
+    static constexpr std::size_t most = 1024; ///< so that a whole failed zone is asked at once
     enum class step : std::uint8_t { ping, ask_others, fail };
     struct due {
         member_id whom = nobody;

@@ -47,8 +47,7 @@ public:
 private:
     static constexpr time_point never = (time_point::max)();
     static constexpr duration least_silence = std::chrono::seconds(30);
-    static constexpr int min_periods =
-        7; ///< in which four greetings are sent and could be answered
+    static constexpr int min_periods = 7; ///< enough for four greetings and their answers
 
     static bool awaits_admission(this_member& self) {
         bool is_waiting = false;
