@@ -180,6 +180,13 @@ def check_digests(page, policy):
                f"status_page_policy: {tag}-src is to be 'sha256-{digest}'")
 
 
+def has_taken_over(status):
+    partitions = status["partitions"]
+    return (status["members"][0]["state"] != "alive"
+            and all(each.get("by") == "anna" for each in partitions)
+            and any(each["put_out"] for each in partitions))
+
+
 def check_real(browser, one):
     seen = opened(browser, one.address)
     expect("img" not in seen.tags, "a name became markup")
@@ -308,7 +315,7 @@ def main():
         page, headers = get(one.address)
         policy = headers["Content-Security-Policy"]
         check_digests(page, policy)
-        one.wait_until(lambda status: status["members"][0]["state"] != "alive")
+        one.wait_until(has_taken_over)
         check_real(browser, one)
     check_made_up(browser, page, policy)
     check_live(browser, page, policy)
