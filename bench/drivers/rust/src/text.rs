@@ -17,14 +17,14 @@ pub trait Editor: Sized {
     fn text(&self) -> String;
 }
 
-struct Edit<'a> {
-    at: usize,
-    erased: usize,
-    inserted: &'a str,
+pub struct Edit<'a> {
+    pub at: usize,
+    pub erased: usize,
+    pub inserted: &'a str,
 }
 
 /// bench/text/edits.py has the format.
-fn parse(mut file: &[u8]) -> Vec<Edit<'_>> {
+pub fn parse(mut file: &[u8]) -> Vec<Edit<'_>> {
     let mut edits = Vec::new();
     while !file.is_empty() {
         let word = |at: usize| u32::from_le_bytes(file[at..at + 4].try_into().unwrap()) as usize;

@@ -3,20 +3,29 @@
 mod collection;
 mod document;
 mod text;
+mod tree;
+mod undo;
 
 use collection::{Collection, COUNTERS, LWW_MAP, SET, SETS};
 use workloads::collection::run;
 
 fn main() {
     let arguments = workloads::arguments();
-    if arguments[0] == "text" {
-        return workloads::text::run::<text::Text>(&arguments);
+    match arguments[0].as_str() {
+        "text" => workloads::text::run::<text::Text>(&arguments),
+        "moves" => tree::time_moves(&arguments),
+        "tree-sizes" => tree::measure_sizes(),
+        "undo" => undo::run(&arguments),
+        _ => run_collection(&arguments),
     }
+}
+
+fn run_collection(arguments: &[String]) {
     match arguments[1].as_str() {
-        "or_set" => run::<Collection<SET>>(&arguments),
-        "lww_map" => run::<Collection<LWW_MAP>>(&arguments),
-        "sets" => run::<Collection<SETS>>(&arguments),
-        "counters" => run::<Collection<COUNTERS>>(&arguments),
+        "or_set" => run::<Collection<SET>>(arguments),
+        "lww_map" => run::<Collection<LWW_MAP>>(arguments),
+        "sets" => run::<Collection<SETS>>(arguments),
+        "counters" => run::<Collection<COUNTERS>>(arguments),
         other => panic!("loro has no {other}"),
     }
 }
