@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The rows of crdt::text. bench/text/run puts the editing histories into the folder
+// The rows of crdt::text. bench/text/histories puts the editing histories into the folder
 // JOINERY_BENCH_TEXT.
 #include "drivers/comparison.hpp"
 #include "measure.hpp"
@@ -100,7 +100,7 @@ int main(int argc, char** argv) {
     const auto given = bench::options::of(argc, argv);
     const char* folder = std::getenv("JOINERY_BENCH_TEXT");
     if (folder == nullptr) {
-        std::fputs("bench/text/run prepares this benchmark and runs it\n", stderr);
+        std::fputs("scripts/bench text prepares this benchmark and runs it\n", stderr);
         return 2;
     }
     bench::pin();

@@ -2,42 +2,18 @@
 // The replay of an editing history. The arguments are: text FILE REPEATS. Only opening is repeated.
 // Times are in ms.
 #include "data.hpp"
+#include "edits.hpp"
 #include "meters.hpp"
 #include "workload.hpp"
 
 #include <crdt/text.hpp>
 #include <wire/codec.hpp>
 
-#include <array>
-#include <cstdint>
-#include <cstring>
-#include <fstream>
-#include <iterator>
 #include <string>
-#include <string_view>
 #include <vector>
 
 namespace joinery::bench::driver {
 namespace {
-
-struct edit {
-    std::uint32_t at = 0;
-    std::uint32_t erased = 0;
-    std::string_view inserted;
-};
-
-/// bench/text/edits.py has the format.
-std::vector<edit> parse(std::string_view file) {
-    std::vector<edit> edits;
-    std::array<std::uint32_t, 3> head{};
-    while (file.size() >= sizeof head) {
-        std::memcpy(head.data(), file.data(), sizeof head);
-        const auto [at, erased, length] = head;
-        edits.push_back({at, erased, file.substr(sizeof head, length)});
-        file = file.substr(sizeof head + length);
-    }
-    return edits;
-}
 
 template <class Send>
 void play(crdt::text& text, const std::vector<edit>& edits, Send send) {
@@ -92,10 +68,8 @@ void open_and_edit(const bytes& saved, const std::string& expected, figures& mea
 }
 
 void replay(const arguments& given, figures& measured) {
-    std::ifstream in(given.at(1), std::ios::binary);
-    const std::string file{std::istreambuf_iterator<char>(in), {}};
+    const std::string file = read_file(given.at(1));
     const std::vector<edit> edits = parse(file);
-    require(!edits.empty(), "the file has no edits");
     const std::string content = update_and_apply(edits, measured);
     measured.add("length", static_cast<double>(content.size()));
     measured.add_digest("check-text", digest(content));
