@@ -16,7 +16,7 @@ namespace joinery::crdt {
 
 /// A change of a text at one place: so many code points are replaced by others.
 struct splice {
-    std::size_t offset = 0; ///< in code points
+    std::size_t offset = 0; ///< as `erased`, in code points unless a unit was asked for
     std::size_t erased = 0;
     std::string_view inserted = {}; ///< valid during the call that gets it
 };
@@ -100,8 +100,36 @@ public:
             f(splice{each.offset, each.erased, each.inserted});
         });
     }
+    /// The same with `offset` and `erased` in an editor's units: `merge<utf16>(delta, f)`.
+    template <text_unit Unit, std::invocable<const splice&> F>
+    bool merge(const text& delta, F f) {
+        const auto report = [&](const auto& each) {
+            f(splice{each.offset, each.erased, each.inserted});
+        };
+        // Splices go from the end to the start, so each one also holds in the text before them all.
+        return core::merge_with_changes(delta, report, [&](auto& each) {
+            const std::size_t end = this->template offset<Unit>(each.offset + each.erased);
+            each.offset = this->template offset<Unit>(each.offset);
+            each.erased = end - each.offset;
+        });
+    }
 
     const text_content& content() const { return core::live(); }
 };
+
+/// Calls f(splice) for each change between two states of one text, as `text::merge<Unit>` does. It
+/// is for a text in a map or a row, whose watch gives both states. O(n log n).
+template <text_unit Unit = code_points, std::invocable<const splice&> F>
+void for_each_splice(const text_content& before, const text_content& after, F f) {
+    const auto dots_of = [](const text_content& content) {
+        causal_context dots;
+        content.for_each([&](const dot& d, const auto&) { dots.add(d); });
+        return dots;
+    };
+    text earlier = detail::causal_access::make<text>(before, dots_of(before));
+    causal_context seen = dots_of(after);
+    seen.merge(earlier.context());
+    earlier.merge<Unit>(detail::causal_access::make<text>(after, std::move(seen)), std::move(f));
+}
 
 } // namespace joinery::crdt

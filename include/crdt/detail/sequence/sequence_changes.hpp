@@ -48,8 +48,8 @@ public:
         gather(erased, inserted);
     }
 
-    auto begin() const { return all_.begin(); }
-    auto end() const { return all_.end(); }
+    auto begin() { return all_.begin(); }
+    auto end() { return all_.end(); }
 
 private:
     static bool replaces(const typename store::view& theirs, const typename store::view& mine) {
