@@ -24,7 +24,8 @@ public:
 };
 
 /// Between two elements lie 65,536 levels of insertions into the middle of each other, each made
-/// while the one around it was there. The state is unchanged.
+/// while the one around it was there; or a position in an ordered_tree would take more than 4,096
+/// bytes. The state is unchanged.
 class no_place_left : public std::length_error {
 public:
     no_place_left() : std::length_error("insertions nested too deeply") {}

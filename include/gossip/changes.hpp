@@ -13,6 +13,10 @@
 #include <type_traits>
 #include <utility>
 
+namespace joinery::crdt::detail {
+struct changes_access;
+}
+
 namespace joinery::gossip {
 
 namespace detail {
@@ -87,6 +91,7 @@ public:
 
 private:
     friend detail::recording;
+    friend crdt::detail::changes_access;
 
     changes& original() { return original_ != nullptr ? *original_ : *this; }
     const changes& original() const { return original_ != nullptr ? *original_ : *this; }

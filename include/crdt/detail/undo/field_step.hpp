@@ -1,0 +1,188 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../causal/causal.hpp"
+#include "restore.hpp"
+#include "step_dots.hpp"
+#include "store_journal.hpp"
+
+#include <algorithm>
+#include <cstdint>
+#include <optional>
+#include <stdexcept>
+#include <utility>
+#include <vector>
+
+namespace joinery::crdt::detail {
+
+/// Watches one causal value during one update.
+template <class C>
+class field_recorder {
+public:
+    field_recorder() = default;
+    field_recorder(const field_recorder&) = delete;
+    field_recorder& operator=(const field_recorder&) = delete;
+    ~field_recorder() {
+        if (value_ != nullptr) causal_access::cancelled(*value_).detach();
+    }
+
+    void begin(C& value, replica_id self) {
+        if (causal_access::cancelled(value).has_journal())
+            throw std::logic_error("an undo_history is already recording this update");
+        causal_access::cancelled(value).attach(journal_);
+        value_ = &value;
+        self_ = self;
+        last_before_ = value.context().last(self);
+    }
+    /// After an exception, the journal may have dots that were not cancelled in the end.
+    void drop_survivors() {
+        std::vector<dot> survivors;
+        cancelled().for_each([&](const dot& d, const auto&) {
+            if (live().holds(d)) survivors.push_back(d);
+        });
+        for (const dot& d : survivors) cancelled().drop(d);
+    }
+
+    const typename C::store& live() const { return causal_access::live(std::as_const(*value_)); }
+    typename C::store& cancelled() { return journal_.cancelled(); }
+    causal_context minted() const {
+        causal_context dots;
+        if (const std::uint64_t last = value_->context().last(self_); last > last_before_)
+            dots.add(causal_context::interval{self_, last_before_ + 1, last});
+        return dots;
+    }
+    bool has_changed() {
+        return value_->context().last(self_) != last_before_ || cancelled().dot_count() != 0;
+    }
+
+private:
+    store_journal<typename C::store> journal_;
+    C* value_ = nullptr;
+    replica_id self_;
+    std::uint64_t last_before_ = 0;
+};
+
+/// What one step of undo did to one causal value: the dots that it minted, and a copy of what it
+/// cancelled.
+template <class C>
+class field_step {
+    using store = typename C::store;
+    using view = typename store::view;
+
+public:
+    /// Makes an update a part of the step.
+    void add(field_recorder<C>& update) {
+        const causal_context minted = update.minted();
+        const store& journal = update.cancelled();
+        if constexpr (!views_sequence<view>) drop_superseded(update.live(), journal, minted);
+        dots_.minted.merge(minted);
+
+        journal.for_each([&](const dot& d, const view& v) {
+            if (!minted.contains(d)) witness_ = d;
+            if (!dots_.minted.contains(d)) store_shortcuts::put_if_absent(cancelled_, d, v);
+        });
+        if constexpr (!views_sequence<view>)
+            for_each_changed_entry(update.live(), journal, minted,
+                                   [&](const view& entry) { note_entry(update.live(), entry); });
+    }
+
+    /// False if the value was rolled back to before the step's last update, as far as O(log n) can
+    /// tell.
+    bool seems_applied(const C& value) const {
+        return dots_.minted.leq(value.context()) &&
+               !(witness_ && causal_access::live(value).holds(*witness_));
+    }
+    /// The same after a look at all that the step has cancelled.
+    bool is_applied(const C& value) const {
+        bool is_gone = true;
+        cancelled_.for_each([&](const dot& d, const auto&) {
+            is_gone =
+                is_gone && value.context().contains(d) && !causal_access::live(value).holds(d);
+        });
+        return is_gone && seems_applied(value);
+    }
+
+    /// The delta that reverts the step; `others` is what other steps have cancelled in the value.
+    C inverse(const C& value, replica_id self, std::vector<const store*> others,
+              reversal& undo) const {
+        const store& live = causal_access::live(value);
+        undo.fresh = heirs(value.context(), self);
+        store restored;
+        restore(restore_scope<store>{dots_, live, cancelled_, std::move(others)}, undo, restored);
+        undo.fresh.sort();
+
+        causal_context claimed;
+        live.for_each_in(dots_.minted.difference(undo.kept),
+                         [&](const dot& d, const auto&) { claimed.add(d); });
+        claimed.merge(undo.pinned);
+        claimed.merge(undo.fresh.minted());
+        return causal_access::make<C>(std::move(restored), std::move(claimed));
+    }
+    /// What the step added or left standing lives on under new dots.
+    void inherit(const reversal& undo) {
+        undo.fresh.rename(dots_.minted);
+        undo.fresh.rename(dots_.beside);
+    }
+    /// For the step that was recorded from `undo`.
+    void exclude_pins(const reversal& undo) {
+        if (undo.pins.empty()) return;
+        dots_.minted = dots_.minted.difference(undo.pins);
+        for (const auto& range : undo.pinned.intervals())
+            for (dot d{range.replica, range.first}; d.counter <= range.last; ++d.counter)
+                store_shortcuts::drop_if_held(cancelled_, d);
+    }
+
+    const store& cancelled() const { return cancelled_; }
+
+private:
+    /// Calls f(view) for each entry that an update changed, and in which the step cancelled a dot.
+    template <class F>
+    void for_each_changed_entry(const store& live, const store& journal,
+                                const causal_context& minted, F f) const {
+        if (cancelled_.dot_count() == 0) return;
+        journal.for_each_leaf([&](const view& entry) {
+            if (cancelled_.has_leaf(entry)) f(entry);
+        });
+        live.for_each_in(minted, [&](const dot&, const view& entry) {
+            if (cancelled_.has_leaf(entry) && !journal.has_leaf(entry)) f(entry);
+        });
+    }
+    /// Another replica may write or erase an entry between two updates of one step. An undo then
+    /// returns to what that replica left, so the step forgets the entry's older values.
+    void drop_superseded(const store& live, const store& journal, const causal_context& minted) {
+        std::vector<dot> superseded;
+        for_each_changed_entry(live, journal, minted, [&](const view& entry) {
+            entry_status<view> before_update(dots_);
+            const auto add = [&](const dot& d, const auto&) {
+                if (!minted.contains(d)) before_update.add(d);
+            };
+            live.for_leaf(entry, add);
+            journal.for_leaf(entry, add);
+            cancelled_.for_leaf(entry, [&](const dot& d, const auto&) {
+                if (!before_update.may_restore(d)) superseded.push_back(d);
+            });
+        });
+        for (const dot& d : superseded) store_shortcuts::drop_if_held(cancelled_, d);
+    }
+    void note_entry(const store& live, const view& entry) {
+        bool is_written = false;
+        live.for_leaf(entry, [&](const dot& d, const auto&) {
+            if (dots_.minted.contains(d))
+                is_written = true;
+            else
+                dots_.beside.add(d);
+        });
+        causal_context old;
+        cancelled_.for_leaf(entry, [&](const dot& d, const auto&) { old.add(d); });
+        if (is_written)
+            dots_.overwritten.merge(old);
+        else if (!dots_.overwritten.intersection(old).empty())
+            dots_.overwritten = dots_.overwritten.difference(old);
+    }
+
+    store cancelled_;
+    step_dots dots_;
+    std::optional<dot> witness_; ///< a dot that the step's latest erasure cancelled
+};
+
+} // namespace joinery::crdt::detail

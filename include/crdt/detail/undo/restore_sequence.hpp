@@ -1,0 +1,134 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../sequence_error.hpp"
+#include "../sequence/sequence_store.hpp"
+#include "step_dots.hpp"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <utility>
+#include <vector>
+
+namespace joinery::crdt::detail {
+
+/// Writes erased elements of a text or a list again, under new dots and as near as can be to their
+/// old places.
+///
+/// Value      a run hangs on the right of its first element's old place, before all else there. To
+///            other replicas it is an ordinary bunch.
+/// Invariant  it is cut wherever an obstacle lies inside: a live element, or a run that another
+///            step may restore. So elements keep their order, in whatever order steps are undone.
+/// Cost       O(log n) for each run, after sorting the runs of the other steps.
+template <class Items>
+class sequence_restorer {
+    using store = sequence_store<Items>;
+    using piece = typename Items::piece;
+
+public:
+    sequence_restorer(const sequence_body<Items>& live, heirs& fresh, store& into)
+        : live_(live), fresh_(fresh), into_(into) {}
+
+    /// `others` points to what the other steps have erased in this sequence.
+    template <class Others>
+    void restore(const store& erased, const Others& others) {
+        std::vector<run> runs;
+        erased.for_runs([&](const sequence_place& first, piece items, std::size_t count) {
+            runs.push_back({first, items, count});
+        });
+        const auto is_simple = [](const run& each) {
+            return each.count == 1 && !is_restored(each.first.in);
+        };
+        if (!std::all_of(runs.begin(), runs.end(), is_simple)) {
+            for (const store* other : others)
+                other->for_runs([&](const sequence_place& first, piece, std::size_t) {
+                    other_runs_.push_back(first);
+                });
+            std::sort(other_runs_.begin(), other_runs_.end(), is_before);
+        }
+        for (std::size_t i = 0; i < runs.size(); ++i)
+            restore_run(runs[i], i + 1 < runs.size() ? runs[i + 1].first : sequence_place{});
+    }
+
+private:
+    /// Below any rank that typing gives to a bunch.
+    static constexpr std::int64_t restored_rank = -(std::int64_t{1} << 20);
+
+    struct run {
+        sequence_place first;
+        piece items;
+        std::size_t count = 0;
+
+        sequence_place place(std::size_t i) const {
+            return {first.in, first.index + static_cast<std::int64_t>(i)};
+        }
+    };
+
+    static bool is_restored(const bunch_node* bunch) {
+        return bunch->step.rank == restored_rank && bunch->above != nullptr;
+    }
+    /// No place stands for the end of the sequence.
+    static bool is_before(const sequence_place& a, const sequence_place& b) {
+        return a && (!b || compare_places(a, b) < 0);
+    }
+
+    void restore_run(run rest, const sequence_place& next_run) {
+        while (rest.count != 0) {
+            const sequence_place limit = (std::min)(next_obstacle(rest.first), next_run, is_before);
+            const std::size_t count = count_before(rest, limit);
+            const std::size_t units = Items::units(rest.items, count);
+            const bunch_path path = new_bunch(rest.first, limit);
+            const dot first = fresh_.mint({rest.first.owner(), rest.first.counter()}, count,
+                                          rest.first.index < 0);
+            into_.put_run({path.get(), static_cast<std::int64_t>(first.counter)},
+                          Items::part(rest.items, 0, units), count);
+            rest = {rest.place(count), Items::part(rest.items, units, rest.items.size() - units),
+                    rest.count - count};
+        }
+    }
+    sequence_place next_obstacle(const sequence_place& after) const {
+        const auto gap = live_.find([&](const sequence_place& p) { return !is_before(after, p); });
+        const sequence_place element = live_.in_order().after(gap);
+        const auto other =
+            std::upper_bound(other_runs_.begin(), other_runs_.end(), after, is_before);
+        return other == other_runs_.end() ? element : (std::min)(element, *other, is_before);
+    }
+    /// At least 1, since the limit lies behind the first element.
+    static std::size_t count_before(const run& of, const sequence_place& limit) {
+        if (is_before(of.place(of.count - 1), limit)) return of.count;
+        std::size_t low = 1, high = of.count - 1;
+        while (low < high) {
+            const std::size_t middle = low + (high - low) / 2;
+            if (is_before(of.place(middle), limit))
+                low = middle + 1;
+            else
+                high = middle;
+        }
+        return low;
+    }
+    /// A run that was itself restored goes beside its old bunch, if no obstacle lies between. Below
+    /// it, each undo and redo would make the path longer.
+    bunch_path new_bunch(const sequence_place& old, const sequence_place& limit) const {
+        const dot birth = fresh_.next();
+        const auto hanging_on = [&](const bunch_node* bunch, std::int64_t index) {
+            return bunch_path(bunch, {index, true, restored_rank, birth.counter, birth.replica});
+        };
+        bunch_path path = hanging_on(old.in, old.index);
+        for (const bunch_node* in = old.in; is_restored(in); in = in->above) {
+            bunch_path beside = hanging_on(in->above, in->step.at);
+            const sequence_place start{beside.get(), static_cast<std::int64_t>(birth.counter)};
+            if (!is_before(start, limit)) break;
+            if (is_before(old, start)) path = std::move(beside);
+        }
+        if (path.get()->depth > max_path) throw no_place_left();
+        return path;
+    }
+
+    const sequence_body<Items>& live_;
+    heirs& fresh_;
+    store& into_;
+    std::vector<sequence_place> other_runs_; ///< where they begin, ascending
+};
+
+} // namespace joinery::crdt::detail
