@@ -10,6 +10,7 @@
 namespace joinery::crdt {
 
 /// One editor's stack of erasures of one text. It is local: only the deltas are replicated.
+/// undo_history undoes insertions too.
 ///
 /// Cost       erase as text::slice; O(log n) and one anchor for each erased code point.
 class text_undo {

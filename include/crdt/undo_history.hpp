@@ -121,7 +121,7 @@ private:
         } else {
             return [this, f = std::move(f), extends](auto& change) mutable {
                 using access = detail::changes_access;
-                run(access::state(change), access::self(change), extends, [&] { f(change); });
+                this->run(access::state(change), access::self(change), extends, [&] { f(change); });
             };
         }
     }

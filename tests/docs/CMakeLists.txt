@@ -27,6 +27,7 @@ function(joinery_page unit name)
 endfunction()
 
 joinery_page(data archive joinery::sqlite IN docs/extras/job-runbook.md)
+joinery_page(data boards IN docs/core/boards.md)
 joinery_page(data cache joinery::sqlite IN docs/extras/databases.md)
 joinery_page(data coordination joinery::sqlite IN docs/extras/coordination.md)
 joinery_page(data types IN docs/core/types.md)
@@ -73,14 +74,22 @@ joinery_page(runtime sinks joinery::sqlite IN docs/extras/sinks.md)
 joinery_page(runtime time joinery::cctz IN docs/extras/formats.md)
 joinery_page(runtime watches IN docs/core/engine.md)
 
-# The first program of sync.md, exactly as it stands: no fixture can lend it a name or a header.
-set(page "${PROJECT_SOURCE_DIR}/docs/core/sync.md")
-set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS "${page}")
-file(READ "${page}" text)
-string(REGEX MATCH "```cpp\n(([^`]|`[^`])+)```" block "${text}")
-file(CONFIGURE OUTPUT first_sync.cpp CONTENT "${CMAKE_MATCH_1}" @ONLY)
-add_executable(joinery_docs_first_sync "${CMAKE_CURRENT_BINARY_DIR}/first_sync.cpp")
-target_link_libraries(joinery_docs_first_sync PRIVATE joinery::gossip joinery_dev)
+# joinery_first_program(<name> <page>): builds the page's first block as joinery_docs_<name>, exactly
+# as it stands: no fixture can lend it a name or a header.
+function(joinery_first_program name page)
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS "${PROJECT_SOURCE_DIR}/${page}")
+  file(READ "${PROJECT_SOURCE_DIR}/${page}" text)
+  string(REGEX MATCH "```cpp\n(([^`]|`[^`])+)```" block "${text}")
+  file(CONFIGURE OUTPUT ${name}.cpp CONTENT "${CMAKE_MATCH_1}" @ONLY)
+  add_executable(joinery_docs_${name} "${CMAKE_CURRENT_BINARY_DIR}/${name}.cpp")
+  target_link_libraries(joinery_docs_${name} PRIVATE joinery::gossip joinery_dev)
+endfunction()
+
+joinery_first_program(first_board docs/core/boards.md)
+add_test(NAME docs.first_board COMMAND joinery_docs_first_board)
+set_tests_properties(docs.first_board PROPERTIES LABELS docs PASS_REGULAR_EXPRESSION "^done\ntodo\n$")
+
+joinery_first_program(first_sync docs/core/sync.md)
 add_test(NAME docs.first_sync COMMAND bash "${CMAKE_CURRENT_SOURCE_DIR}/first_sync.sh"
   $<TARGET_FILE:joinery_docs_first_sync>)
 set_tests_properties(docs.first_sync PROPERTIES LABELS docs)

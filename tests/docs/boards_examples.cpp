@@ -1,0 +1,44 @@
+// SPDX-License-Identifier: Apache-2.0
+// What the examples of docs/core/boards.md take for granted, and then the examples.
+#include "own_folder.hpp"
+
+#include <string>
+
+#include <crdt/ordered_tree.hpp>
+#include <crdt/row_map.hpp>
+#include <crdt/text.hpp>
+#include <crdt/undo_history.hpp>
+#include <doctest/doctest.h>
+#include <gossip/document.hpp>
+
+namespace boards_examples {
+
+namespace crdt = joinery::crdt;
+namespace gossip = joinery::gossip;
+
+namespace {
+
+struct card {
+    BOOST_HANA_DEFINE_STRUCT(card, (crdt::text, title));
+    bool operator==(const card&) const = default;
+};
+struct board {
+    BOOST_HANA_DEFINE_STRUCT(board, (crdt::ordered_tree<std::string>, nodes),
+                             (crdt::row_map<std::string, card>, cards));
+    bool operator==(const board&) const = default;
+};
+
+struct surroundings : docs_test::own_folder {
+    surroundings() { tree.insert(me, "milk", tree.gap({})); }
+
+    const crdt::replica_id me = crdt::replica_id::of("laptop", 1);
+    crdt::ordered_tree<std::string> tree;
+};
+
+} // namespace
+
+#if __has_include("boards_examples.inc")
+#include "boards_examples.inc"
+#endif
+
+} // namespace boards_examples
