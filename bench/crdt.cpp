@@ -6,6 +6,7 @@
 #include "crdt/instructions.hpp"
 #include "crdt/many_ids.hpp"
 #include "crdt/maps.hpp"
+#include "crdt/moves_and_undo.hpp"
 #include "crdt/peers.hpp"
 #include "crdt/scaling.hpp"
 #include "crdt/sets.hpp"
@@ -32,5 +33,6 @@ int main(int argc, char** argv) {
     bench::allocations::run(table);
     bench::instructions::run(table);
     bench::peers::run(table);
+    bench::moves_and_undo::run(table);
     return table.finish();
 }

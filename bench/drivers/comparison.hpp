@@ -28,11 +28,12 @@ struct comparison {
     std::vector<side> peers;
     std::vector<quantity> quantities;
     std::map<std::string, aim> aims; ///< by a row's name without the prefix
+    bool has_peers_figures = false;  ///< adds the rows "..., PEER" with a peer's own figure
 
     void add_rows(rows& table) const {
         std::vector<const side*> sides;
         for (const side& each : peers)
-            if (wants_rows(table, over_suffix(each))) sides.push_back(&each);
+            if (wants_peer(table, each)) sides.push_back(&each);
         if (sides.empty() && !wants_rows(table, "")) return;
         std::erase_if(sides, [](const side* each) { return !each->is_built(); });
 
@@ -45,6 +46,7 @@ private:
     using results = std::map<std::string, std::vector<figures>>;
 
     static std::string over_suffix(const side& other) { return " over " + other.name; }
+    static std::string own_suffix(const side& other) { return ", " + other.name; }
 
     static std::vector<double> rounds_of(const std::vector<figures>& runs, const quantity& what) {
         std::vector<double> values;
@@ -56,6 +58,11 @@ private:
         return std::ranges::any_of(quantities, [&](const quantity& each) {
             return table.wanted(prefix + each.label + suffix);
         });
+    }
+
+    bool wants_peer(const rows& table, const side& other) const {
+        return wants_rows(table, over_suffix(other)) ||
+               (has_peers_figures && wants_rows(table, own_suffix(other)));
     }
 
     results take_turns(const std::vector<const side*>& others) const {
@@ -85,7 +92,9 @@ private:
         for (const side& other : peers) {
             const std::string label = what.label + over_suffix(other);
             const std::vector<double> theirs = rounds_of(measured[other.name], what);
-            if (table.wanted(prefix + label) && !theirs.empty())
+            if (has_peers_figures)
+                add_row(table, what.label + own_suffix(other), what.unit, theirs);
+            else if (table.wanted(prefix + label) && !theirs.empty())
                 std::printf("  Joinery %.4g, %s %.4g %s\n", median(own), other.name.c_str(),
                             median(theirs), what.unit.c_str());
             add_row(table, label, "x", over(own, theirs));
