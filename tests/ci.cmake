@@ -10,8 +10,8 @@ set(outside_the_core "^(coordination|shards|stream)/")
 set(long_tests_of_every_module "(^|_)(each_step|exhaustive|laws|runs|scenarios|schedules)(_|$)")
 set(long_tests_of_coordination lock_search)
 set(long_tests_of_crdt
-  bounded_history causality composites equal_keys merge_encoded row_map scattered traps_causal tree
-  unordered_lww_map)
+  bounded_history causality composites equal_keys merge_encoded ordered_tree_large
+  ordered_tree_reports row_map scattered traps_causal tree unordered_lww_map)
 set(long_tests_of_gossip
   cancelled_values catching_up channel exactness handover matrix_scenes mixture repair session
   simulation tree trust_model watch)
@@ -27,7 +27,7 @@ set(long_tests_of_testing nemesis)
 set(sampled_tests
   # hostile or damaged input
   crdt/causality crdt/laws_or_map crdt/laws_sequences crdt/merge_encoded crdt/traps_causal
-  crdt/unordered_lww_map
+  crdt/laws_ordered_tree crdt/ordered_tree_reports crdt/unordered_lww_map
   gossip/channel gossip/handover gossip/scenarios_data gossip/session gossip/tree gossip/trust_model
   # lifetimes: failed allocations, and callbacks that destroy their handles
   crdt/scattered gossip/watch

@@ -26,6 +26,7 @@
 #include <crdt/mv_register.hpp>
 #include <crdt/or_map.hpp>
 #include <crdt/or_set.hpp>
+#include <crdt/ordered_tree.hpp>
 #include <crdt/quantiles.hpp>
 #include <crdt/rw_set.hpp>
 #include <crdt/top.hpp>
@@ -69,6 +70,7 @@ void check_left(const S& left, const S& before, const S& after, bool whole) {
     const auto read = wire::try_decode<S>(wire::encode(left), {}, why);
     REQUIRE(read);
     CHECK(*read == left);
+    if constexpr (requires { left.hidden(); }) CHECK(read->value() == left.value());
     CHECK(crdt::leq(before, left));
     CHECK(crdt::join(left, after) == after);
     if (whole) CHECK((left == before || left == after));
@@ -302,6 +304,38 @@ TEST_CASE("without memory a map is as it was or as it should be") {
             return s.update(self, item(n), [&](auto& v, auto id) { return v.add(id, item(n)); });
         },
         [](sets& s, auto self, int n) { return s.erase(self, item(n - 1)); });
+}
+
+TEST_CASE("without memory an ordered tree is as it was or as it should be") {
+    using tree = crdt::ordered_tree<item>;
+    const auto insert = [](tree& s, auto self, int n) {
+        const bool has_parent = n != 0 && s.contains(item(n / 2));
+        return s.insert(self, item(n), has_parent ? s.gap(item(n / 2)) : s.gap({}));
+    };
+    check_changes<tree>(
+        insert, [](tree& s, auto self, int n) { return s.move(self, item(n % 4), s.gap({}, 0)); },
+        [](tree& s, auto self, int n) { return s.erase(self, item(n == 50 ? 1 : n - 9)); });
+}
+
+TEST_CASE("without memory the index of an ordered tree follows a merge, or is built again") {
+    using tree = crdt::ordered_tree<item>;
+    tree mine;
+    for (int n = 0; n < 3; ++n) mine.insert(a, item(n), mine.gap({}));
+    tree other = mine;
+    mine.move(a, item(0), mine.gap(item(1)));
+    other.move(b, item(1), other.gap(item(0)));
+    other.insert(b, item(3), other.gap(item(1)));
+    other.erase(b, item(2));
+    const auto expected = crdt::join(mine, other).value();
+    for (std::size_t allowed = 0; allowed < 100; ++allowed) {
+        CAPTURE(allowed);
+        tree state = mine;
+        REQUIRE(state.size() == 3); // builds the index
+        const bool has_failed = runs_out(state, allowed, [&](tree& s) { s.merge(other); });
+        CHECK(state.value() == tree(state).value());
+        CHECK((has_failed || state.value() == expected));
+        CHECK((allowed < 99 || !has_failed));
+    }
 }
 
 TEST_CASE("without memory a register is as it was or as it should be") {

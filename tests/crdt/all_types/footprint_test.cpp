@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "../support/expiring_steps.hpp"
+#include "../support/ordered_tree_steps.hpp"
 #include "../support/random_steps_logs.hpp"
 #include "../support/random_steps_non_causal.hpp"
 #include "../support/row_steps.hpp"
@@ -24,7 +25,7 @@ TEST_CASE_TEMPLATE("one delta does not explain two changes", L, crdt::g_counter,
                    crdt::g_map<string, crdt::g_counter>, crdt::or_map<string, crdt::or_set<string>>,
                    crdt::max_register<int>, crdt::event_log<string>,
                    crdt::hyperloglog<std::uint64_t, 8>, crdt::tree<int>,
-                   crdt::expiring_map<string, int, 3>, testing::tasks) {
+                   crdt::expiring_map<string, int, 3>, testing::tasks, crdt::ordered_tree<string>) {
     int incomplete = 0;
     for (std::uint64_t seed = 1; seed <= 20; ++seed) {
         CAPTURE(seed);

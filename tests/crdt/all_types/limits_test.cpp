@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <crdt.hpp>
+#include <crdt/ordered_tree.hpp>
 
 #include <doctest/doctest.h>
 
@@ -40,6 +41,19 @@ TEST_CASE("so do the dots below one key of a map") {
         all.update({1}, "key",
                    [&](auto& set, auto self) { return set.add(self, std::to_string(each)); });
     CHECK_THROWS_AS(wire::decode<map>(wire::encode(all), {.max_items = 99}), wire::decode_error);
+}
+
+TEST_CASE("so do the nodes of an ordered tree, whose depth is no nesting") {
+    using tree = crdt::ordered_tree<std::string>;
+    tree chain;
+    tree::parent_type last;
+    for (int each = 0; each < 100; ++each) {
+        chain.insert({1}, std::to_string(each), chain.gap(last));
+        last = std::to_string(each);
+    }
+    const auto bytes = wire::encode(chain);
+    CHECK_THROWS_AS(wire::decode<tree>(bytes, {.max_items = 99}), wire::decode_error);
+    CHECK(wire::decode<tree>(bytes, {.max_items = 610, .max_depth = 4}) == chain);
 }
 
 TEST_CASE("a list of integers adds no depth, a list of lists does") {
