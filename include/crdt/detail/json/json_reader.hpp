@@ -7,6 +7,7 @@
 #include "../../anchor.hpp"
 #include "../../entries.hpp"
 #include "../../replica_id.hpp"
+#include "json_refusal.hpp"
 
 #include <charconv>
 #include <concepts>
@@ -54,6 +55,8 @@ public:
             fill_rows<L>(from, change);
         else if constexpr (wire::reflected<L>)
             fill_struct<L>(from, change);
+        else if constexpr (requires(const L& x, typename L::parent_type parent) { x.gap(parent); })
+            fill_ordered_tree<L>(from, change);
         else if constexpr (requires { typename L::parent_type; })
             fill_tree<L>(from, change);
         else if constexpr (requires(const L& x) { x.anchor(0); })
@@ -106,6 +109,9 @@ private:
             ++known;
             try {
                 f(field, at->value);
+            } catch (const json_refusal& wrong) {
+                if (!wrong.field().empty()) throw;
+                throw json_refusal(wrong.what(), Field::name());
             } catch (const wire::decode_error& wrong) {
                 if (!wrong.field().empty()) throw;
                 throw wire::decode_error({wrong.code(), 0, Field::name()});
@@ -210,6 +216,24 @@ private:
         // The deepest first: its parent is still at the top, so no move has a long way to check.
         for (; placed.size() > 1; placed.pop_back())
             put(stamp_ + 1, *placed.back(), parents.at(*placed.back()));
+    }
+    /// A list of [node, parent], in which a parent comes before its children.
+    template <class L, class Change>
+    void fill_ordered_tree(const json& from, Change change) const {
+        using parent = typename L::parent_type;
+        expect(from.IsArray());
+        for (rapidjson::SizeType i = 0; i < from.Size(); ++i) {
+            const auto item = get<std::pair<typename parent::value_type, parent>>(from[i]);
+            const auto refusal = [&](const char* reason) {
+                return json_refusal("the tree's item at index " + std::to_string(i) + reason);
+            };
+            change(0, [&](L& tree, replica_id self) {
+                if (tree.contains(item.first)) throw refusal(" repeats a node");
+                if (item.second && !tree.contains(*item.second))
+                    throw refusal(" has a parent that is not listed before it");
+                return tree.insert(self, item.first, tree.gap(item.second));
+            });
+        }
     }
     template <class L, class Change>
     void fill_sequence(const json& from, Change change) const {
