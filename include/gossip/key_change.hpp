@@ -13,6 +13,11 @@ namespace joinery::gossip {
 
 namespace detail {
 
+template <class Field>
+concept tree_field = requires { typename Field::parent_type; };
+template <class Field>
+concept ordered_tree_field = tree_field<Field> && crdt::detail::causal_type<Field>;
+
 template <class Field, class Key>
 auto value_under(const Field& field, const Key& key) {
     if constexpr (requires { *field.find(key); }) {
@@ -28,18 +33,22 @@ auto value_under(const Field& field, const Key& key) {
 
 } // namespace detail
 
-/// What a watch reports about one key of a map, or one element of a set.
+/// What a watch reports about one key of a map, one element of a set, or one node of an
+/// ordered_tree.
 ///
 /// Invariant  `before` is the `after` of the key's previous change. It differs from `after`, if
 ///            only in bytes that == ignores.
 template <class Field>
 struct key_change {
     static_assert(
-        crdt::detail::set_or_map<Field> && !requires { typename Field::parent_type; },
-        "watch takes a set or a map; for other types, an engine has on_change and changes_since");
+        (crdt::detail::set_or_map<Field> && !detail::tree_field<Field>) ||
+            detail::ordered_tree_field<Field>,
+        "watch takes a set or a map, or an ordered_tree; for other types, an engine has on_change "
+        "and changes_since");
 
     using key_type = crdt::detail::first_parameter<Field>;
-    /// For a map, a std::optional of what find() gives; for a set, whether it has the element.
+    /// For a map, a std::optional of what find() gives; for a set, whether it has the element; for
+    /// an ordered_tree, a std::optional of the node's crdt::tree_place.
     using value_type =
         decltype(detail::value_under(std::declval<Field>(), std::declval<key_type>()));
 

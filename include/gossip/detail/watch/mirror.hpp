@@ -24,6 +24,7 @@ namespace joinery::gossip::detail {
 ///            changes of the current delta.
 /// Invariant  after an exception, step() resumes without losing or repeating a call.
 /// Cost       a delta O(|δ| log n) and two copies of each value that it names; a resync O(n log n).
+///            In an ordered_tree also O(log n) for each node below those that it names.
 template <class Field>
 class mirror {
 public:
@@ -93,21 +94,39 @@ private:
             unread_ = 0;
             return;
         }
-        prepare([&](auto& note) { crdt::detail::for_each_named(field_, delta, note); });
+        prepare([&](auto& note) { for_each_candidate(delta, note); });
         crdt::merge(field_, delta);
         unread_ = r.left();
         begin_delivery();
     }
     void resync() {
         prepare([&](auto& note) {
-            for (const Field* side : {&field_, &*snapshot_})
-                side->for_each([&](const auto& each, const auto&...) { note(key(each)); });
+            for (const Field* side : {&field_, &*snapshot_}) for_each_key_of(*side, note);
         });
         field_ = std::move(*snapshot_);
         snapshot_.reset();
         begin_delivery();
     }
 
+    /// Calls note(key) for each key that a delta may change.
+    template <class Note>
+    void for_each_candidate(const Field& delta, Note& note) const {
+        if constexpr (ordered_tree_field<Field>) {
+            using access = crdt::detail::causal_access;
+            // Found through its arguments, so that only the users of that type compile it.
+            for_each_affected(access::live(field_), access::live(delta), delta.context(), note);
+        } else {
+            crdt::detail::for_each_named(field_, delta, note);
+        }
+    }
+    template <class Note>
+    static void for_each_key_of(const Field& field, Note& note) {
+        if constexpr (ordered_tree_field<Field>) {
+            for (const auto& each : field.value()) note(each.first);
+        } else {
+            field.for_each([&](const auto& each, const auto&...) { note(key(each)); });
+        }
+    }
     /// Notes the old values of the keys that may change.
     template <class ForEachKey>
     void prepare(ForEachKey for_each_key) {
