@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <limits>
 #include <utility>
 #include <vector>
 
@@ -37,22 +38,21 @@ public:
         erased.for_runs([&](const sequence_place& first, piece items, std::size_t count) {
             runs.push_back({first, items, count});
         });
-        const auto is_simple = [](const run& each) {
+        // Only restored text can come between an element and what hangs directly on it.
+        const bool are_all_simple = std::all_of(runs.begin(), runs.end(), [](const run& each) {
             return each.count == 1 && !is_restored(each.first.in);
-        };
-        if (!std::all_of(runs.begin(), runs.end(), is_simple)) {
-            for (const store* other : others)
-                other->for_runs([&](const sequence_place& first, piece, std::size_t) {
-                    other_runs_.push_back(first);
-                });
-            std::sort(other_runs_.begin(), other_runs_.end(), is_before);
-        }
+        });
+        for (const store* other : others)
+            other->for_runs([&](const sequence_place& first, piece, std::size_t) {
+                if (!are_all_simple || lies_in_restored(first.in)) other_runs_.push_back(first);
+            });
+        std::sort(other_runs_.begin(), other_runs_.end(), is_before);
         for (std::size_t i = 0; i < runs.size(); ++i)
             restore_run(runs[i], i + 1 < runs.size() ? runs[i + 1].first : sequence_place{});
     }
 
 private:
-    /// Below any rank that typing gives to a bunch.
+    /// The greatest rank of a restored run, and below any that typing gives to a bunch.
     static constexpr std::int64_t restored_rank = -(std::int64_t{1} << 20);
 
     struct run {
@@ -66,7 +66,11 @@ private:
     };
 
     static bool is_restored(const bunch_node* bunch) {
-        return bunch->step.rank == restored_rank && bunch->above != nullptr;
+        return bunch->step.rank <= restored_rank && bunch->above != nullptr;
+    }
+    static bool lies_in_restored(const bunch_node* bunch) {
+        while (bunch != nullptr && !is_restored(bunch)) bunch = bunch->above;
+        return bunch != nullptr;
     }
     /// No place stands for the end of the sequence.
     static bool is_before(const sequence_place& a, const sequence_place& b) {
@@ -111,15 +115,23 @@ private:
     /// it, each undo and redo would make the path longer.
     bunch_path new_bunch(const sequence_place& old, const sequence_place& limit) const {
         const dot birth = fresh_.next();
-        const auto hanging_on = [&](const bunch_node* bunch, std::int64_t index) {
-            return bunch_path(bunch, {index, true, restored_rank, birth.counter, birth.replica});
+        const auto hanging_on = [&](const bunch_node* bunch, std::int64_t at, std::int64_t rank) {
+            return bunch_path(bunch, {at, true, rank, birth.counter, birth.replica});
         };
-        bunch_path path = hanging_on(old.in, old.index);
+        const auto start_of = [&](const bunch_path& bunch) {
+            return sequence_place{bunch.get(), static_cast<std::int64_t>(birth.counter)};
+        };
+        bunch_path path = hanging_on(old.in, old.index, restored_rank);
+        if (!is_before(start_of(path), limit)) {
+            // The limit lies in a run that another replica has restored at the same place.
+            const std::int64_t rank = at_depth(limit.in, path.get()->depth)->step.rank;
+            if (rank != (std::numeric_limits<std::int64_t>::min)())
+                path = hanging_on(old.in, old.index, rank - 1);
+        }
         for (const bunch_node* in = old.in; is_restored(in); in = in->above) {
-            bunch_path beside = hanging_on(in->above, in->step.at);
-            const sequence_place start{beside.get(), static_cast<std::int64_t>(birth.counter)};
-            if (!is_before(start, limit)) break;
-            if (is_before(old, start)) path = std::move(beside);
+            bunch_path beside = hanging_on(in->above, in->step.at, in->step.rank);
+            if (!is_before(start_of(beside), limit)) break;
+            if (is_before(old, start_of(beside))) path = std::move(beside);
         }
         if (path.get()->depth > max_path) throw no_place_left();
         return path;
