@@ -76,9 +76,10 @@ public:
     /// dot: otherwise the stems of a board would grow with its age.
     std::string between(std::string_view lower, std::string_view upper, bool is_move) const {
         const std::string stem = stem_between(lower, upper);
-        for (const bool leftwards : {false, true}) {
+        const bool is_upper_newer = counter_in(lower) < counter_in(upper); // a run goes on there
+        for (const bool leftwards : {is_upper_newer, !is_upper_newer}) {
             const std::string_view neighbour = leftwards ? upper : lower;
-            if (is_move && !is_previous(neighbour)) continue;
+            if (is_move && counter_in(neighbour) != counter_ - 1) continue;
             const std::string_view start = neighbour.substr(0, stem.size() + tag_.size());
             for (auto at = start.find(tag_); at != start.npos; at = start.find(tag_, at + 1)) {
                 std::string reused = position(start.substr(0, at), counter_, leftwards);
@@ -96,9 +97,14 @@ private:
         put_ordered(bytes, counter, leftwards);
         return bytes;
     }
-    bool is_previous(std::string_view neighbour) const {
-        return neighbour.ends_with(position({}, counter_ - 1, false)) ||
-               neighbour.ends_with(position({}, counter_ - 1, true));
+    /// Nothing if the position is another writer's.
+    std::optional<std::uint64_t> counter_in(std::string_view neighbour) const {
+        const std::size_t at = neighbour.rfind(tag_);
+        if (at == neighbour.npos) return std::nullopt;
+        ordered_numbers rest(neighbour.substr(at + tag_.size()));
+        bool leftwards = false;
+        const std::uint64_t counter = rest.magnitude(leftwards);
+        return rest.ok() && rest.done() ? std::optional(counter) : std::nullopt;
     }
 
     std::string tag_;
