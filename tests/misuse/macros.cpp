@@ -106,6 +106,7 @@
 #include <coordination.hpp>
 #include <crdt/json.hpp>
 #include <crdt/list.hpp>
+#include <crdt/ordered_tree.hpp>
 #include <crdt/print.hpp>
 #include <crdt/text.hpp>
 #include <joinery.hpp>

@@ -17,12 +17,12 @@ protected:
     ~journal() = default;
 };
 
-/// What the journal of a dot_map<K, Below> always is.
-template <class Store, class K, class Below>
+/// What the journal of a dot_map<K, Inner> always is.
+template <class Store, class K, class Inner>
 class map_journal : public journal<Store> {
 public:
     /// The journal for an update of the value under `key`; valid until the next call.
-    virtual journal<Below>& below(const K& key) = 0;
+    virtual journal<Inner>& below(const K& key) = 0;
 
 protected:
     ~map_journal() = default;
