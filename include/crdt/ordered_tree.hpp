@@ -271,18 +271,18 @@ private:
 /// merge(state, other) for an ordered tree. Afterwards it calls f(change_kind, node) for each node
 /// that was added, removed, or `updated` to another parent or position. Added and updated nodes come
 /// first, ancestors before their descendants; then removed ones, descendants first. It costs
-/// O(log n) for each node that `other` changes, and for each one below those.
+/// O(log n) for each node that `other` changes, and for each one below those. A single insertion or
+/// move that shows or hides no others costs about as much as it did its writer.
 template <class Node, class F>
 bool merge_reporting(ordered_tree<Node>& state, const ordered_tree<Node>& other, F f) {
     using access = detail::causal_access;
     const ordered_tree<Node> news = other.difference(state);
     std::map<Node, std::optional<tree_place<Node>>> before;
     std::vector<const Node*> top_down;
-    detail::for_each_affected(access::live(state), access::live(news), news.context(),
-                              [&](const Node& node) {
-                                  const auto [at, is_new] = before.emplace(node, state.find(node));
-                                  if (is_new && at->second) top_down.push_back(&at->first);
-                              });
+    detail::for_each_affected(state, news, [&](const Node& node) {
+        const auto [at, is_new] = before.emplace(node, state.find(node));
+        if (is_new && at->second) top_down.push_back(&at->first);
+    });
     if (!state.merge(news)) return false;
 
     const auto& index = detail::tree_access::index(std::as_const(access::live(state)));
@@ -290,11 +290,15 @@ bool merge_reporting(ordered_tree<Node>& state, const ordered_tree<Node>& other,
     for (const auto& each : before)
         if (const auto* const found = index.find_shown(each.first)) shown.push_back(found);
     std::vector<std::pair<change_kind, const Node*>> reports;
-    detail::for_each_within(shown, [&](const detail::tree_vertex<Node>& each) {
+    const auto note_change = [&](const detail::tree_vertex<Node>& each) {
         const auto& [node, old] = *before.find(*each.name);
         if (old != state.find(node))
             reports.emplace_back(old ? change_kind::updated : change_kind::added, &node);
-    });
+    };
+    if (before.size() > 1)
+        detail::for_each_within(shown, note_change);
+    else if (!shown.empty())
+        note_change(*shown.front());
     for (auto node = top_down.rbegin(); node != top_down.rend(); ++node)
         if (!state.contains(**node)) reports.emplace_back(change_kind::removed, *node);
 

@@ -15,6 +15,7 @@
 #include <compare>
 #include <cstddef>
 #include <cstdint>
+#include <ctime>
 #include <exception>
 #include <functional>
 #include <optional>
@@ -180,6 +181,77 @@ TEST_CASE("a long chain needs no recursion, and O(n log n) comparisons") {
 
 TEST_CASE("a long list needs no recursion, and O(n log n) comparisons") {
     on_small_stack([] { large_tree(false).check(); });
+}
+
+// Walks along parents compare no nodes, so these compare the time of a chain with that of a list.
+
+using numbers = crdt::ordered_tree<std::uint32_t>;
+
+/// Nodes below node 0, as a chain or as a list.
+struct history {
+    static constexpr std::uint32_t size = 20'000;
+    numbers all;
+    std::vector<numbers> deltas;
+
+    explicit history(bool is_chain) {
+        deltas.push_back(all.insert(anna, 0, all.gap({})));
+        for (std::uint32_t n = 1; n < size; ++n)
+            deltas.push_back(all.insert(anna, n, all.gap(is_chain ? n - 1 : 0)));
+    }
+};
+
+/// How many times as long f(history) takes for a chain as for a list.
+template <class F>
+double cost_of_depth(F f) {
+    const auto time_of = [&](history made) {
+        const std::clock_t start = std::clock();
+        f(made);
+        return static_cast<double>(std::clock() - start);
+    };
+    const double of_list = time_of(history(false));
+    return time_of(history(true)) / of_list;
+}
+
+TEST_CASE("a subtree that arrives below a deep node costs no walk to the top") {
+    const double ratio = cost_of_depth([](const history& made) {
+        numbers reader;
+        for (const std::uint32_t first : {1U, 2U})
+            for (std::uint32_t n = first; n < history::size; n += 2) {
+                reader.merge(made.deltas[n]);
+                REQUIRE(reader.empty());
+            }
+    });
+    CHECK(ratio < 4);
+}
+
+TEST_CASE("insertions below the nodes of a received chain share one walk to the top") {
+    const double ratio = cost_of_depth([](const history& made) {
+        numbers reader = made.all;
+        for (std::uint32_t n = history::size; n-- > 0;)
+            reader.insert(bert, history::size + n, reader.gap(n));
+    });
+    CHECK(ratio < 4);
+}
+
+/// The comparisons of nodes that a reporting merge takes.
+std::uint64_t cost_of_reporting(large_tree::tree& state, const large_tree::tree& delta) {
+    counted::comparisons = 0;
+    crdt::merge_reporting(state, delta, [](crdt::change_kind, const counted&) {});
+    return counted::comparisons;
+}
+
+TEST_CASE("reporting one node does not visit its subtree, if that stays in view or stays hidden") {
+    constexpr std::uint32_t size = 2000;
+    large_tree::tree writer, reader;
+    std::vector<large_tree::tree> deltas{writer.insert(anna, {0}, writer.gap({}))};
+    for (std::uint32_t n = 1; n < size; ++n)
+        deltas.push_back(writer.insert(anna, {n}, writer.gap(counted{n - 1})));
+
+    for (; deltas.size() > 1; deltas.pop_back())
+        REQUIRE(cost_of_reporting(reader, deltas.back()) < size / 2);
+    reader.merge(deltas.back());
+    REQUIRE(reader.size() == size);
+    CHECK(cost_of_reporting(reader, writer.move(anna, {1}, writer.gap({}))) < size / 2);
 }
 
 } // namespace ordered_tree_large_test

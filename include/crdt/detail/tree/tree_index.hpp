@@ -43,8 +43,8 @@ struct tree_vertex : ranked_links<tree_vertex<Node>> {
 /// Value      each node that exists, below the parent of its winning placement. Where those close a
 ///            ring, the node whose placement beats the others stands at the top.
 /// Invariant  it depends on the store alone, and not on the order of changes. `above` has no cycle.
-/// Cost       building O(n log n); refresh O(log n) for a leaf, else also O(depth), and O(subtree)
-///            if that comes into view or leaves it.
+/// Cost       building O(n log n); refresh O(log n) times the lesser of its depth and its subtree's
+///            size, and O(subtree) if that comes into view or leaves it.
 template <class Node>
 class tree_index {
 public:
@@ -89,12 +89,14 @@ public:
     /// The greatest turn on the way from a shown node to the top.
     std::uint64_t greatest_turn(const Node& name) {
         vertex& start = vertices_.find(name)->second;
-        std::uint64_t greatest = 0;
-        const vertex* at = &start;
-        for (; at != top_.get() && at->epoch != epoch_; at = at->above)
-            greatest = (std::max)(greatest, at->place->turn);
-        start.greatest_turn = (std::max)(greatest, at->greatest_turn);
-        start.epoch = epoch_;
+        stale_.clear();
+        for (vertex* at = &start; at != top_.get() && at->epoch != epoch_; at = at->above)
+            stale_.push_back(at);
+        for (; !stale_.empty(); stale_.pop_back()) {
+            vertex& next = *stale_.back();
+            next.greatest_turn = (std::max)(next.place->turn, next.above->greatest_turn);
+            next.epoch = epoch_;
+        }
         return start.greatest_turn;
     }
 
@@ -138,11 +140,26 @@ private:
         return credit_per_change * static_cast<std::int64_t>(vertices_.size() + 1);
     }
 
+    /// A way up to `upper` has no more vertices than its subtree, so it counts those as it climbs.
     static bool is_within(const vertex& lower, const vertex& upper, std::int64_t& credit) {
-        if (upper.children.empty()) return &lower == &upper;
-        const vertex* at = &lower;
-        for (; at != nullptr && at != &upper; at = at->above) --credit;
-        return at != nullptr;
+        const vertex* counted = &upper;
+        for (const vertex* at = &lower; at != nullptr && counted != nullptr; at = at->above) {
+            if (at == &upper) return true;
+            counted = next_within(upper, *counted);
+            --credit;
+        }
+        return false;
+    }
+    /// The vertex that follows `last` in the subtree of `root`, depth first; null at the end.
+    static const vertex* next_within(const vertex& root, const vertex& last) {
+        if (!last.children.empty()) return &last.children[0];
+        for (const vertex* at = &last; at != &root; at = at->above) {
+            const ranked_set<vertex>& siblings = at->above->children;
+            const std::size_t next =
+                siblings.partition_point([&](const vertex& each) { return !(*at < each); });
+            if (next != siblings.size()) return &siblings[next];
+        }
+        return nullptr;
     }
 
     vertex& find_or_add(const Node& name) {
@@ -215,6 +232,7 @@ private:
 
     std::map<Node, vertex> vertices_;
     std::unique_ptr<vertex> top_; ///< stays in place when the index is moved
+    std::vector<vertex*> stale_;  ///< room for greatest_turn()
     std::size_t shown_ = 0;
     std::uint64_t epoch_ = 1; ///< grows when a subtree moves
     std::int64_t credit_ = 0; ///< steps that refreshes may still take

@@ -24,7 +24,7 @@ namespace joinery::gossip::detail {
 ///            changes of the current delta.
 /// Invariant  after an exception, step() resumes without losing or repeating a call.
 /// Cost       a delta O(|δ| log n) and two copies of each value that it names; a resync O(n log n).
-///            In an ordered_tree also O(log n) for each node below those that it names.
+///            In an ordered_tree, as much as merge_reporting.
 template <class Field>
 class mirror {
 public:
@@ -112,9 +112,8 @@ private:
     template <class Note>
     void for_each_candidate(const Field& delta, Note& note) const {
         if constexpr (ordered_tree_field<Field>) {
-            using access = crdt::detail::causal_access;
             // Found through its arguments, so that only the users of that type compile it.
-            for_each_affected(access::live(field_), access::live(delta), delta.context(), note);
+            for_each_affected(field_, delta, note);
         } else {
             crdt::detail::for_each_named(field_, delta, note);
         }
