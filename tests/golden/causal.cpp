@@ -130,6 +130,49 @@ void add_maps(family& all) {
         })});
 }
 
+using outline = crdt::ordered_tree<std::string>;
+
+std::vector<outline> outlines() {
+    outline nested;
+    for (const char* node : {"b", "a", "c"}) nested.insert(ada, node, nested.gap({}));
+    nested.insert(bob, "a1", nested.gap("a"));
+    nested.insert(eve, "a0", nested.gap_before("a1"));
+    nested.insert(bob, "between", nested.gap_after("b"));
+
+    outline at_ada = nested, at_bob = nested;
+    const outline one_move = at_ada.move(ada, "c", at_ada.gap("a1"));
+    at_bob.move(bob, "c", at_bob.gap("b"));
+    const outline moved_twice = crdt::join(at_ada, at_bob);
+
+    at_bob = nested;
+    at_bob.move(bob, "a", at_bob.gap("c"));
+    const outline ring = crdt::join(at_ada, at_bob);
+    outline ring_opened = ring;
+    ring_opened.move(eve, "a1", ring_opened.gap({}, 0));
+
+    at_bob = nested;
+    const outline one_erase = at_bob.erase(bob, "a");
+    const outline hidden = crdt::join(at_ada, at_bob);
+    return {{}, nested, one_move, moved_twice, ring, ring_opened, one_erase, hidden};
+}
+
+// Enough dots for a bitmap, in runs to the right and to the left.
+crdt::ordered_tree<std::uint32_t> playlist() {
+    crdt::ordered_tree<std::uint32_t> made;
+    for (std::uint32_t n = 0; n < 8; ++n) made.insert(ada, 70000 + n, made.gap({}));
+    for (std::uint32_t n = 0; n < 8; ++n) made.insert(ada, n, made.gap({}, 0));
+    made.move(named, 3, made.gap(70000U));
+    return made;
+}
+
+void add_ordered_trees(family& all) {
+    all.add_lattice<outline>("ordered_tree<string>", outlines());
+    all.add_lattice<crdt::ordered_tree<std::uint32_t>>("ordered_tree<u32>", {playlist()});
+    const auto insert = [](outline& tree, auto id) { return tree.insert(id, "x", tree.gap({})); };
+    all.add_lattice<crdt::or_map<std::string, outline>>("or_map<string,ordered_tree<string>>",
+                                                        {updated<outline>(insert)});
+}
+
 } // namespace
 
 family causal_family() {
@@ -146,6 +189,7 @@ family causal_family() {
     all.add_lattice<crdt::voted_register<std::string>>("voted_register<string>", votes());
     add_maps(all);
     all.add_lattice<tasks>("row_map<string,{labels:or_set<string>}>", {{}, one_of_two_rows()});
+    add_ordered_trees(all);
     return all;
 }
 

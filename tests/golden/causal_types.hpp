@@ -12,6 +12,7 @@
 #include <crdt/mv_register.hpp>
 #include <crdt/or_map.hpp>
 #include <crdt/or_set.hpp>
+#include <crdt/ordered_tree.hpp>
 #include <crdt/rw_set.hpp>
 #include <crdt/voted_register.hpp>
 
@@ -36,6 +37,15 @@ struct show_type<crdt::vote<T>> {
                        {"value", show(v.value)}});
     }
 };
+template <class Node>
+struct show_type<crdt::detail::placement<Node>> {
+    static std::string of(const crdt::detail::placement<Node>& p) {
+        if (p.is_existence()) return object({{"turn", "0"}});
+        return object({{"turn", show(p.turn)},
+                       {"parent", show(p.parent)},
+                       {"position", json_text(hex(std::as_bytes(std::span(p.position))))}});
+    }
+};
 
 template <class P>
 void show_view(std::vector<std::string>& row, const crdt::detail::payload_view<P>& v) {
@@ -56,7 +66,11 @@ struct show_type<C> {
             show_view(row, v);
             dots.push_back(listed(row));
         });
-        return object({{"context", show(c.context())}, {"dots", listed(dots)}});
+        std::vector<member> members{{"context", show(c.context())}, {"dots", listed(dots)}};
+        // Which tree the dots show is part of the format too.
+        if constexpr (requires { typename C::parent_type; })
+            members.emplace_back("nodes", show(c.value()));
+        return object(members);
     }
 };
 

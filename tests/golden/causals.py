@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """The causal types, logs and sketches of docs/internals/wire-format.md, on the JSON shapes of check.py."""
 from lattices import U8, U64, Context, GMap, LwwRegister, Record, Slots, read_dots, write_dots
-from primitives import (M64, Array, Bool, Id, Plain, String, Struct, ascending, fnv1a, require,
-                        schema_id)
+from primitives import (M64, Array, Bool, Bytes, Id, Optional, Plain, String, Struct, ascending,
+                        fnv1a, require, schema_id)
 from sequences import Sequence, SequenceMap
 
 
@@ -116,6 +116,66 @@ def mv_register(element):
 
 def voted_register(element):
     return Causal(schema_id("voted_register", element), DotFun(vote(element)))
+
+
+class Placement(Plain):
+    """{"turn": 0}, or {"turn": ..., "parent": ..., "position": hexadecimal digits}"""
+
+    def __init__(self, node):
+        self.parent = Optional(node)
+
+    def read(self, r):
+        turn = r.varint()
+        if turn == 0:
+            return {"turn": 0}
+        parent, position = self.parent.read(r), Bytes().read(r)
+        require(1 <= len(position) // 2 <= 4096, "bad value: position")
+        return {"turn": turn, "parent": parent, "position": position}
+
+    def write(self, w, value):
+        w.varint(value["turn"])
+        if value["turn"] != 0:
+            self.parent.write(w, value["parent"])
+            Bytes().write(w, value["position"])
+
+
+class OrderedTree(Causal):
+    """A causal type, and "nodes": the [node, parent] that its dots show, depth first."""
+
+    def __init__(self, node):
+        super().__init__(schema_id("ordered_tree", node), DotMap(node, DotFun(Placement(node))))
+
+    def bottom(self):
+        return {**super().bottom(), "nodes": []}
+
+    def read(self, r):
+        value = super().read(r)
+        return {**value, "nodes": self.nodes(value["dots"])}
+
+    @staticmethod
+    def nodes(dots):
+        existing = {node for _, _, node, place in dots if place["turn"] == 0}
+        rank, parent, position = {}, {}, {}
+        for replica, counter, node, place in sorted(dots, key=lambda d: (d[3]["turn"], d[:2])):
+            if node in existing and place["turn"] != 0:
+                rank[node] = (place["turn"], replica, counter)
+                parent[node], position[node] = place["parent"], place["position"]
+
+        def is_top_of_ring(node):
+            path = [node]
+            while (above := parent.get(path[-1])) and above[0] not in path:
+                path.append(above[0])
+            return above == [node] and max(path, key=rank.get) == node
+
+        parent.update({node: None for node in parent if is_top_of_ring(node)})
+
+        def below(above):
+            for node in sorted(parent, key=lambda node: (position[node], node)):
+                if parent[node] == above:
+                    yield [node, above]
+                    yield from below([node])
+
+        return list(below(None))
 
 
 def or_map(key, value):
@@ -283,4 +343,4 @@ PLAIN = {"ew_flag": Causal(schema_id("ew_flag"), DotSet()),
          "bounded_counter": Slots("bounded_counter", counts=2, ids=2)}
 GENERIC = {"or_set": or_set, "rw_set": rw_set, "mv_register": mv_register,
            "voted_register": voted_register, "or_map": or_map, "event_log": EventLog,
-           "hyperloglog": HyperLogLog, "row_map": row_map}
+           "hyperloglog": HyperLogLog, "row_map": row_map, "ordered_tree": OrderedTree}

@@ -29,6 +29,8 @@ The JSON shape of a vector's value, by type:
                                 optional
     causal types                {context, dots: array of [replica, counter, keys from the outermost,
                                 payload]}
+    ordered_tree                as a causal type with the payload {turn, parent, position}; and
+                                nodes: array of [node, parent], depth first
     text, sequence              {context, runs: array of [path, first index, elements]}; a path is
                                 an array of [at, side (1: right), rank, birth, owner]; the elements
                                 of a text are a string

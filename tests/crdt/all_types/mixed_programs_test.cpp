@@ -15,6 +15,7 @@
 #include <vector>
 
 #include <crdt.hpp>
+#include <crdt/ordered_tree.hpp>
 
 namespace mixed_programs_test {
 
@@ -176,6 +177,17 @@ struct a_map_by_key {
         return s.put(self, r() % 5, some<typename P::key>(r), some<typename P::order>(r));
     }
 };
+template <class P>
+struct nodes {
+    using state = crdt::ordered_tree<typename P::key>;
+    static state act(state& s, crdt::replica_id self, random& r) {
+        const auto node = some<typename P::key>(r);
+        if (r() % 4 == 0) return s.erase(self, node);
+        const auto top = s.children();
+        if (top.empty() || s.contains(node)) return s.insert(self, node, s.gap({}, 0));
+        return s.insert(self, node, s.gap(top.back()));
+    }
+};
 
 /// `Shared` gives two replicas one id, as a copied disk does: dots and stamps then meet two values.
 template <template <class> class Type>
@@ -257,6 +269,19 @@ TEST_CASE("keys with room for unknown members are the same to all programs (rule
     same_in_both<keys_for_ever>();
     same_in_both<a_map_by_key>();
     same_in_both<votes_by_key>();
+    same_in_both<nodes>();
+}
+TEST_CASE("a node's parent is accepted whole or not at all (rule V4)") {
+    const v2::buyer plain{"", "ann"}, with_mail{"bob@example.org", "bob"};
+    crdt::ordered_tree<v2::buyer> now;
+    const auto is_read = [](const auto& delta) {
+        crdt::ordered_tree<v1::buyer> old;
+        const auto bytes = wire::encode_nested(delta);
+        return wire::decode_nested(bytes, old, {}, wire::unknown_fields::skip_in_states);
+    };
+    CHECK(is_read(now.insert({1}, plain, now.gap({}))));
+    CHECK_FALSE(is_read(now.insert({1}, with_mail, now.gap({}))));
+    CHECK_FALSE(is_read(now.move({1}, plain, now.gap(with_mail))));
 }
 
 } // namespace mixed_programs_test
