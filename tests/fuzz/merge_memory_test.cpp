@@ -8,6 +8,7 @@
 #include "../cases.hpp"
 #include "../crdt/support/bulk_states.hpp"
 #include "../crdt/support/expiring_steps.hpp"
+#include "../crdt/support/ordered_tree_steps.hpp"
 #include "../crdt/support/random_steps_causal.hpp"
 #include "../crdt/support/random_steps_logs.hpp"
 #include "../crdt/support/random_steps_non_causal.hpp"
@@ -39,7 +40,8 @@ TEST_CASE_TEMPLATE("out of memory leaves entries that are old or new", T, crdt::
                    crdt::or_set<string>, crdt::or_set<std::uint64_t>, crdt::rw_set<string>,
                    crdt::mv_register<string>, crdt::ew_flag, crdt::causal_counter, map_of_counters,
                    grown_map_of_sets, written_map, timed_map, crdt::event_log<string>,
-                   crdt::hyperloglog<string>, crdt::quantiles, crdt::top<1>) {
+                   crdt::hyperloglog<string>, crdt::quantiles, crdt::top<1>,
+                   crdt::ordered_tree<string>) {
     check<T>();
 }
 

@@ -19,6 +19,7 @@
 #include <crdt/mv_register.hpp>
 #include <crdt/or_map.hpp>
 #include <crdt/or_set.hpp>
+#include <crdt/ordered_tree.hpp>
 #include <crdt/pn_counter.hpp>
 #include <crdt/quantiles.hpp>
 #include <crdt/replica_id.hpp>
@@ -223,6 +224,25 @@ TEST_CASE("maps and logs take the stated multiple of their bytes in memory") {
     check_multiple("or_map<string,or_set<string>>", of_sets, 100);
     check_multiple("or_map<string,mv_register<string>>", of_registers, 100);
     check_multiple("event_log<string>", events, 40);
+}
+
+TEST_CASE("an ordered tree takes the stated multiple of its bytes in memory") {
+    using tree = crdt::ordered_tree<string>;
+    tree list;
+    for (std::size_t i = 0; i < 6'000; ++i) list.insert(ada, short_word(i), list.gap({}));
+    check_multiple("ordered_tree<string>", list, 40);
+
+    // As no correct replica writes them: a bit and two bytes each.
+    const string node;
+    const crdt::detail::placement<string> existence;
+    tree::store dots;
+    crdt::causal_context seen;
+    for (std::uint64_t i = 1; i <= 20'000; ++i) {
+        dots.put({ada, i}, {&node, {&existence}});
+        seen.add(crdt::dot{ada, i});
+    }
+    check_multiple("ordered_tree<string> of one node",
+                   crdt::detail::causal_access::make<tree>(dots, seen), 160);
 }
 
 TEST_CASE_TEMPLATE("bitmaps of dots whose payloads are missing cost little", T,

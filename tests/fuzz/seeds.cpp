@@ -6,6 +6,7 @@
 #include <iostream>
 #include <map>
 
+#include <gossip/log_file.hpp>
 #include <stream/detail/checkpointer/messages.hpp>
 #include <stream/detail/worker/checkpoint_request.hpp>
 #include <stream/detail/worker/job_checkpoint.hpp>
@@ -57,6 +58,20 @@ void write_family(const golden::family& family, folder to) {
         seed.insert(seed.end(), value.begin(), value.end());
         to.add(seed);
     }
+}
+
+// Each ordered tree alone, and merged into those before it.
+void write_ordered_trees(folder to) {
+    const golden::family causal = golden::causal_family();
+    fuzz::bytes all;
+    for (const golden::vector& v : causal.vectors) {
+        if (v.type != "ordered_tree<string>") continue;
+        fuzz::bytes seed{std::byte{0}};
+        append_part(seed, fuzz::view(v.encoding).subspan(7));
+        to.add(seed);
+        all.insert(all.end(), seed.begin(), seed.end());
+    }
+    to.add(all);
 }
 
 // Enough rows for a block, in each format.
@@ -377,6 +392,7 @@ int main(int argc, char** argv) {
         for (const golden::family& each : golden::all_families())
             write_family(each, folder(root / each.name));
         write_engines(folder(root / "receive"), folder(root / "repair"), folder(root / "files"));
+        write_ordered_trees(folder(root / "ordered_tree"));
         write_sweep(folder(root / "sweep"));
         write_transfer(folder(root / "transfer"));
         write_sync(folder(root / "sync_server"), folder(root / "sync_client"));
