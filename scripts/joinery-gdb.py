@@ -1,11 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Lets gdb show Joinery's sets, maps, counters and registers by their values.
+"""Lets gdb show Joinery's sets, maps, ordered trees, counters and registers by their values.
 
     (gdb) source scripts/joinery-gdb.py
 
 It reads memory and calls nothing, so it works on core files. It needs the printers of libstdc++,
 which gdb loads by itself. `print -raw-values -- x` shows the members.
 """
+from typing import NamedTuple, Optional, Union
+
 import gdb
 
 
@@ -104,6 +106,70 @@ def unexpired(value: gdb.Value) -> list[tuple[gdb.Value, gdb.Value]]:
             for held in items(cell["value"])]
 
 
+class Placement(NamedTuple):
+    """Where a node of an ordered_tree was put."""
+
+    rank: tuple[int, int, int]  # the turn and the dot; the greatest wins
+    position: bytes
+    node: gdb.Value
+    parent: Optional[str]
+
+
+def text_of(value: gdb.Value) -> str:
+    return str(value.format_string(max_elements=0))
+
+
+def winning_placement(node: gdb.Value, dots: gdb.Value) -> Optional[Placement]:
+    """None if the node does not exist."""
+    flat = items(dots["payloads_"])
+    exists, rivals = False, []
+    for dot, held in zip(flat[::2], flat[1::2]):
+        if held["turn"] == 0:
+            exists = True
+            continue
+        rank = (int(held["turn"]), int(dot["replica"]["value"]), int(dot["counter"]))
+        position = gdb.selected_inferior().read_memory(
+            held["position"]["_M_dataplus"]["_M_p"], int(held["position"]["_M_string_length"]))
+        parent = next((text_of(each) for each in items(held["parent"])), None)
+        rivals.append(Placement(rank, bytes(position), node, parent))
+    return max(rivals, key=lambda each: each.rank) if exists and rivals else None
+
+
+def ring_tops(places: dict[str, Placement]) -> set[str]:
+    """The nodes that stand at the top because their parents close a ring."""
+    tops: set[str] = set()
+    visited: set[str] = set()
+    for start in places:
+        path: list[str] = []
+        at: Optional[str] = start
+        while at is not None and at in places and at not in visited:
+            visited.add(at)
+            path.append(at)
+            at = places[at].parent
+        if at is not None and at in path:
+            tops.add(max(path[path.index(at):], key=lambda name: places[name].rank))
+    return tops
+
+
+def outline(store: gdb.Value) -> list[tuple[gdb.Value, Union[gdb.Value, str]]]:
+    """The nodes of an ordered_tree with their parents, depth first. Its index may not exist."""
+    places = {text_of(node): place for node, dots in entries(store["dots_"]["stores_"])
+              if (place := winning_placement(node, dots))}
+    tops = ring_tops(places)
+    children: dict[Optional[str], list[str]] = {}
+    for name in sorted(places, key=lambda name: places[name].position):
+        children.setdefault(None if name in tops else places[name].parent, []).append(name)
+    shown = []
+    waiting: list[tuple[str, Union[gdb.Value, str]]]
+    waiting = [(name, "top") for name in reversed(children.get(None, []))]
+    while waiting:
+        name, parent = waiting.pop()
+        node = places[name].node
+        shown.append((node, parent))
+        waiting += [(child, node) for child in reversed(children.get(name, []))]
+    return shown
+
+
 NUMBERS = {
     "g_counter": lambda x: sum(int(each) for each in counts(x)),
     "pn_counter": lambda x: sum(int(each["up"]) - int(each["down"]) for each in counts(x)),
@@ -124,10 +190,12 @@ MAPS = {
                           for value in items(written(cell)[0])],
     "expiring_map": unexpired,
     "or_map_values": lambda x: entries(x["stores_"]),
+    "ordered_tree_nodes": outline,
 }
 # A causal type is shown as its store, which also stands for it in an or_map.
 STORES = {"or_set": "element_store", "rw_set": "rw_set_marks",
-          "mv_register": "mv_register_values", "or_map": "or_map_values"}
+          "mv_register": "mv_register_values", "or_map": "or_map_values",
+          "ordered_tree": "ordered_tree_nodes"}
 
 
 class Printer:

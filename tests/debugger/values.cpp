@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Values for gdb to show; expected.txt has what it should say.
 #include <crdt.hpp>
+#include <crdt/ordered_tree.hpp>
 
 #include <cstdint>
 #include <string>
@@ -22,6 +23,9 @@ int main() {
     crdt::two_p_set<int> once;
     crdt::g_set<int> grown;
     crdt::g_map<int, crdt::pn_counter> stock;
+    crdt::ordered_tree<std::string> outline;
+    crdt::ordered_tree<int> ring;
+    crdt::or_map<int, crdt::ordered_tree<int>> lists;
     crdt::or_map<int, crdt::mv_register<std::string>> names;
 
     few.add(a, 7);
@@ -45,5 +49,19 @@ int main() {
     grown.add(a, 3);
     stock.update(a, 1, [](auto& count, auto self) { return count.decrement(self, 2); });
     names.update(a, 1, [](auto& name, auto self) { return name.assign(self, "ann"); });
+    outline.insert(a, "a", outline.gap({}));
+    outline.insert(a, "b", outline.gap("a"));
+    outline.insert(a, "z", outline.gap_before("a"));
+    for (const int node : {1, 2, 3}) ring.insert(a, node, ring.gap({}));
+    auto other = ring;
+    ring.move(a, 1, ring.gap(2));
+    ring.erase(a, 3);
+    other.move(b, 2, other.gap(1));
+    other.move(b, 3, other.gap({}));
+    other.insert(b, 4, other.gap(3));
+    ring.merge(other);
+    for (const int node : {5, 6})
+        lists.update(
+            a, 1, [&](auto& list, auto self) { return list.insert(self, node, list.gap({}, 0)); });
     look();
 }
