@@ -5,6 +5,7 @@
 #include <crdt/list.hpp>
 #include <crdt/lww_map.hpp>
 #include <crdt/or_set.hpp>
+#include <crdt/ordered_tree.hpp>
 #include <crdt/quantiles.hpp>
 #include <crdt/struct.hpp>
 #include <crdt/text.hpp>
@@ -449,6 +450,23 @@ TEST_CASE("every type of crdt/ is explained in its own terms") {
           }) == R"(: {"replica":"","first":4,"last":4};)");
     CHECK(detail::in_terms(anchor()).starts_with(R"({"side":)"));
     CHECK(detail::in_terms(lease()).starts_with(R"({"incarnation":)"));
+}
+
+TEST_CASE("an ordered tree is named, and each of its dots is explained") {
+    using outline = crdt::ordered_tree<std::string>;
+    outline tree;
+    const auto insert = [&](outline& x, crdt::replica_id id) {
+        x.insert(id, "a", x.gap({}));
+        x.insert(id, "b", x.gap("a"));
+        tree = x;
+    };
+    CHECK(explained<outline>(insert) ==
+          "a: present, by anna, dot :1;"
+          "a: at the top, position 805dfc69158102, turn 1, by anna, dot :2;"
+          "b: present, by anna, dot :3;"
+          "b: below \"a\", position 805dfc69158104, turn 2, by anna, dot :4;");
+    CHECK(detail::in_terms(tree) == R"([["a",null],["b","a"]])");
+    CHECK(detail::type_of_frame(wire::type_id<outline>(), 0, "") == "ordered_tree<string>");
 }
 
 TEST_CASE("every type of stream/ is shown in its own terms") {

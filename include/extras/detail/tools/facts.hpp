@@ -238,12 +238,22 @@ private:
                 to.value = in_terms(view.payload->value) + " with confidence " +
                            in_terms(view.payload->confidence);
                 to.stamp = view.payload->stamp;
+            } else if constexpr (requires { view.payload->at_top().is_existence(); }) {
+                describe_placement(*view.payload, to);
             } else if constexpr (std::same_as<payload, crdt::detail::amount>) {
                 to.value = in_terms(view.payload->value);
             } else if constexpr (!std::same_as<payload, crdt::no_payload>) {
                 to.value = in_terms(crdt::detail::value_of(*view.payload));
             }
         }
+    }
+    /// A dot of an ordered_tree. One without a place says that its node is present.
+    template <class Placement>
+    static void describe_placement(const Placement& place, fact& to) {
+        if (place.is_existence()) return;
+        to.value = place.parent ? "below " + in_terms(*place.parent) : "at the top";
+        to.value += ", position " + containers::to_hex(place.position);
+        to.value += ", turn " + std::to_string(place.turn);
     }
     static std::string character(char32_t code) {
         rapidjson::StringBuffer text;

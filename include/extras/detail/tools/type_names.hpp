@@ -62,7 +62,7 @@ inline std::map<std::uint32_t, std::string> library_types() {
     };
     for (const char* each :
          {"g_set", "two_p_set", "or_set", "rw_set", "lww_register", "sequence", "mv_register",
-          "max_register", "min_register", "voted_register", "tree"})
+          "max_register", "min_register", "voted_register", "tree", "ordered_tree"})
         add(std::string(each) + "<", fnv1a(each), plain);
     const auto lattices = all;
     for (const char* each : {"windowed", "partitioned", "accumulator"})
