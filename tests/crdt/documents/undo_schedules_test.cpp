@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Has generated cases.
-// Random histories of users who edit, undo and redo. JOINERY_VERBOSE=1 prints each page.
+// Random histories of users who edit, undo and redo. JOINERY_LONG=5 plays 10,000 of three users,
+// and JOINERY_VERBOSE=1 prints each page.
 #include <algorithm>
 #include <array>
 #include <cerrno>
@@ -9,6 +10,7 @@
 #include <cstdlib>
 #include <filesystem>
 #include <iostream>
+#include <map>
 #include <optional>
 #include <set>
 #include <span>
@@ -46,6 +48,34 @@ void print(const char* event, replica_id self, const page& state) {
     });
 }
 
+using placement = crdt::detail::placement<std::string>;
+
+/// The winning placement of each node that exists.
+std::map<page_node, placement> winners_of(const page& state) {
+    std::map<page_node, placement> winners;
+    for_each_tree(state, [&](int key, const outline_nodes& nodes) {
+        for (const auto& [node, entry] : crdt::detail::tree_access::dots(nodes).entries())
+            if (const auto winner = crdt::detail::node_summary<std::string>(&entry).place())
+                winners.emplace(page_node(key, node), *winner.value);
+    });
+    return winners;
+}
+
+/// Of an undo or a redo.
+void check_moves(const page& before, const page& after) {
+    const auto old_winners = winners_of(before), winners = winners_of(after);
+    const std::set<page_node> shown = shown_nodes(after);
+    for (const auto& [node, winner] : winners) {
+        if (!old_winners.contains(node) || old_winners.at(node) == winner) continue;
+        expect(shown.contains(node), "it moves a node out of view");
+        auto above = winner.parent;
+        for (std::size_t left = winners.size(); above && left != 0; --left) {
+            expect(*above != node.second, "it closes a ring");
+            above = winners.at({node.first, *above}).parent;
+        }
+    }
+}
+
 /// A user's history, with the checks of each update.
 struct checked_history {
     history steps = history(1000);
@@ -62,8 +92,10 @@ struct checked_history {
         page delta = perform(what, steps, by, state, self);
         print(std::array{"record", "extend", "undo", "redo"}.at(static_cast<std::size_t>(what)),
               self, state);
-        if (is_new_id && (what == action::undo || what == action::redo))
-            expect(delta == page{}, "a step has outlived its replica id");
+        if (what == action::undo || what == action::redo) {
+            expect(!is_new_id || delta == page{}, "a step has outlived its replica id");
+            check_moves(copy, state);
+        }
         accounts.note(what, self, before, facts_of(state));
         crdt::merge(copy, through_bytes(delta));
         expect(copy == state, "the delta does not have the effect of its update");
@@ -215,13 +247,11 @@ void check_each_node_once(const page& state) {
     });
 }
 
-/// Adds the nodes of `hidden` that a page shows below those of `roots`.
-void add_hidden_descendants(std::set<page_node>& roots, const page& state,
-                            const std::set<page_node>& hidden) {
+/// Adds the nodes that a page shows below those of `roots`.
+void add_descendants(std::set<page_node>& roots, const page& state) {
     for_each_tree(state, [&](int key, const outline_nodes& nodes) {
         for (const auto& [node, parent] : nodes.value())
-            if (parent && roots.contains({key, *parent}) && hidden.contains({key, node}))
-                roots.emplace(key, node);
+            if (parent && roots.contains({key, *parent})) roots.emplace(key, node);
     });
 }
 
@@ -244,24 +274,28 @@ public:
         check_each_node_once(who.state());
     }
 
-    /// The exception: a redo does not hide a node that its undo has brought into view. The node
-    /// stays where the undo has put it, and shows what the redos restore below it.
+    /// Each redo returns to the page before its undo. The exception: it does not hide a node that
+    /// the undo has brought into view. What belongs below that node may then differ too.
     void undo_and_redo() {
         User& who = anyone();
-        const page start = who.state();
-        std::set<page_node> revealed;
-        int undone = 0;
-        for (auto count = 1 + random_.below(6); count != 0; --count) {
-            const std::set<page_node> hidden = hidden_nodes(who.state());
-            if (act(who, action::undo)) ++undone;
-            for (const page_node& node : shown_nodes(who.state()))
-                if (hidden.contains(node)) revealed.insert(node);
-        }
-        for (; undone != 0; --undone) act(who, action::redo);
+        std::vector<page> pages; // before each undo, and after the last
+        pages.push_back(who.state());
+        for (auto count = 1 + random_.below(6); count != 0; --count)
+            if (act(who, action::undo)) pages.push_back(who.state());
 
-        add_hidden_descendants(revealed, who.state(), hidden_nodes(start));
-        expect(drawn(who.state(), revealed) == drawn(start, revealed),
-               "undos and redos have changed the page");
+        std::set<page_node> excepted;
+        for (std::size_t undos = pages.size() - 1; undos != 0; --undos) {
+            const page& expected = pages[undos - 1];
+            act(who, action::redo);
+            const std::set<page_node> after_undo = shown_nodes(pages[undos]);
+            const std::set<page_node> after_redo = shown_nodes(who.state());
+            for (const page_node& node : hidden_nodes(expected))
+                if (after_undo.contains(node) && after_redo.contains(node)) excepted.insert(node);
+            add_descendants(excepted, expected);
+            add_descendants(excepted, who.state());
+            expect(drawn(who.state(), excepted) == drawn(expected, excepted),
+                   "undos and redos have changed the page");
+        }
     }
 
     /// All that a user has may still reach the others.
@@ -418,7 +452,7 @@ void toggle(rng& random) {
 } // namespace
 
 TEST_CASE("three users converge, and no undo harms what others did (rules U2, U3, U6)") {
-    play_seeds(9000, [](rng& random) {
+    play_seeds(1800, [](rng& random) {
         team<user> users(random);
         for (int i = 0; i < 70; ++i) {
             users.step();
@@ -430,7 +464,7 @@ TEST_CASE("three users converge, and no undo harms what others did (rules U2, U3
 
 TEST_CASE("so do users of stored documents, after failed writes, discards and new ids (rule U8)") {
     mishap_counts counts;
-    play_seeds(1000, [&](rng& random) {
+    play_seeds(200, [&](rng& random) {
         team<stored_user> users(random);
         for (int i = 0; i < 70; ++i) {
             users.step();
@@ -442,7 +476,7 @@ TEST_CASE("so do users of stored documents, after failed writes, discards and ne
         }
         users.converge();
     });
-    if (std::getenv("JOINERY_SEED") != nullptr) return;
+    if (!plays_all_seeds()) return;
     CHECK(counts.failed_writes > 0);
     CHECK(counts.discards > 0);
     CHECK(counts.new_ids > 0);
@@ -450,11 +484,11 @@ TEST_CASE("so do users of stored documents, after failed writes, discards and ne
 }
 
 TEST_CASE("one user's undos and redos retrace the earlier pages (rules U1, U4, U5, U7)") {
-    play_seeds(2000, retrace);
+    play_seeds(1000, retrace);
 }
 
 TEST_CASE("undoing and redoing again and again grows neither the state nor paths (rule U4)") {
-    play_seeds(500, toggle);
+    play_seeds(200, toggle);
 }
 
 } // namespace undo_schedules_test

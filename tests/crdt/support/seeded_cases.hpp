@@ -34,6 +34,11 @@ const T& one_of(const std::vector<T>& all, rng& random) {
     return all.at(index_below(all.size(), random));
 }
 
+/// If not, the seeds may be too few to reach a rare situation.
+inline bool plays_all_seeds() {
+    return joinery_test::divisor() == 1 && std::getenv("JOINERY_SEED") == nullptr;
+}
+
 /// Calls play(rng&) for a share of `count` seeds, for JOINERY_LONG times as many, or for the one
 /// that JOINERY_SEED names.
 template <class Play>
@@ -56,7 +61,8 @@ void play_seeds(std::uint64_t count, Play play) {
         }
     }
     for (const auto& [reason, seeds] : failures)
-        FAIL_CHECK("JOINERY_SEED=", seeds[0], " ", reason, ", in ", seeds.size(), " of ", count);
+        FAIL_CHECK("JOINERY_SEED=", seeds.front(), " ", reason, ", in ", seeds.size(), " of ",
+                   count, " seeds, last in ", seeds.back());
 }
 
 } // namespace seeded_cases
