@@ -11,7 +11,7 @@ set(long_tests_of_every_module "(^|_)(each_step|exhaustive|laws|runs|scenarios|s
 set(long_tests_of_coordination lock_search)
 set(long_tests_of_crdt
   bounded_history causality composites equal_keys merge_encoded ordered_tree_large
-  ordered_tree_reports row_map scattered traps_causal tree unordered_lww_map)
+  ordered_tree_reports row_map scattered traps_causal tree tree_model unordered_lww_map)
 set(long_tests_of_gossip
   cancelled_values catching_up channel exactness handover matrix_scenes mixture repair session
   simulation tree trust_model watch)
@@ -31,6 +31,8 @@ set(sampled_tests
   gossip/channel gossip/handover gossip/scenarios_data gossip/session gossip/tree gossip/trust_model
   # lifetimes: failed allocations, and callbacks that destroy their handles
   crdt/scattered gossip/watch
+  # pointers into dot stores: the index of an ordered tree, and the journals of undo
+  crdt/tree_model crdt/undo_schedules
   # a schedule each of engine, replica, stored document and sync
   gossip/busy_schedules gossip/replica_runs gossip/stored_schedules
   gossip/sync_schedules)
