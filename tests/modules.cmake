@@ -28,7 +28,7 @@ set(files_of_planted "^crdt/.*/planted_")
 set(files_of_elements "^crdt/.*/(element_types|mixed_programs)")
 string(CONCAT files_of_plain "^crdt/(counters/|sequences/"
   # only one unit may include scarce_memory.hpp
-  "|.*/(allocations|exceptions|ordered_chunks|scattered)_test"
+  "|.*/(allocations|exceptions|ordered_chunks|scattered|undo_history)_test"
   "|.*_(counters|logs|registers?|sequences|text|text_model|non_causal)_test)")
 set(files_of_searches "/exhaustive|^merkle/(random_sessions|reconciler)")
 set(files_of_jobs "^stream/(live|worker)/")

@@ -28,6 +28,8 @@ joinery_misuse(plain_member "put a plain value into a register")
 joinery_misuse(plain_struct "DEFINE_STRUCT from <joinery/crdt/struct.hpp>")
 joinery_misuse(pointer "store what it points to")
 joinery_misuse(time_in_table "include <cereal/types/chrono.hpp>")
+joinery_misuse(undo_counter "only causal types can be undone")
+joinery_misuse(undo_nothing "undo_history needs a causal type")
 joinery_misuse(watched_tree "watch takes a set or a map, or an ordered_tree")
 
 # joinery_built_by(<name> <command>): a shell command that finds Joinery's folder in $0.

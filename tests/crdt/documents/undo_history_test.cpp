@@ -1,0 +1,557 @@
+// SPDX-License-Identifier: Apache-2.0
+// What an undo_history does with each kind of update function and of owner, and when those fail.
+#include <algorithm>
+#include <cstddef>
+#include <ctime>
+#include <functional>
+#include <limits>
+#include <stdexcept>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <doctest/doctest.h>
+
+#include <crdt/g_counter.hpp>
+#include <crdt/mv_register.hpp>
+#include <crdt/or_map.hpp>
+#include <crdt/ordered_tree.hpp>
+#include <crdt/text.hpp>
+#include <crdt/undo_history.hpp>
+#include <gossip/document.hpp>
+#include <gossip/engine.hpp>
+#include <gossip/replica.hpp>
+#include <gossip/stored_document.hpp>
+#include <wire.hpp>
+
+#include "../../gossip/support/memory_backend.hpp"
+#include "../support/scarce_memory.hpp"
+
+namespace undo_history_test {
+
+namespace crdt = joinery::crdt;
+namespace gossip = joinery::gossip;
+namespace testing = joinery::testing;
+namespace wire = joinery::wire;
+using crdt::replica_id;
+
+using outline = crdt::ordered_tree<int>;
+using registers = crdt::or_map<int, crdt::mv_register<int>>;
+
+struct page {
+    BOOST_HANA_DEFINE_STRUCT(page, (crdt::text, note), (outline, tree), (registers, keys),
+                             (crdt::g_counter, visits));
+    bool operator==(const page&) const = default;
+};
+using history = crdt::undo_history<page>;
+/// One type for most updates, so that each owner is instantiated once.
+using update = std::function<page(page&, replica_id)>;
+
+constexpr replica_id anna{1};
+constexpr replica_id bert{2};
+
+namespace {
+
+struct planned_failure {};
+
+/// Such as "abc 1 2<1 7=70": the note, the nodes with their parents, and the keys.
+std::string drawn(const page& state) {
+    std::string all = state.note.value();
+    for (const auto& [node, parent] : state.tree.value())
+        all += " " + std::to_string(node) + (parent ? "<" + std::to_string(*parent) : "");
+    for (const auto& [key, values] : state.keys)
+        for (const int value : values.value())
+            all += " " + std::to_string(key) + "=" + std::to_string(value);
+    return all;
+}
+
+auto appending(const std::string& word) {
+    return
+        [word](crdt::text& note, replica_id self) { return note.insert(self, note.size(), word); };
+}
+auto erasing(std::size_t at, std::size_t count) {
+    return [=](crdt::text& note, replica_id self) { return note.erase(self, at, count); };
+}
+auto placing(int node, outline::parent_type parent = {}) {
+    return
+        [=](outline& tree, replica_id self) { return tree.insert(self, node, tree.gap(parent)); };
+}
+auto assigning(int key, int value) {
+    return [=](registers& keys, replica_id self) {
+        return keys.update(self, key,
+                           [&](auto& entry, auto id) { return entry.assign(id, value); });
+    };
+}
+
+/// A plain value with its history.
+struct editor {
+    page state;
+    history steps;
+    replica_id self = anna;
+
+    page run(const update& f) { return f(state, self); }
+    void type(const std::string& word) { run(steps.record(&page::note, appending(word))); }
+    /// Each returns what is shown afterwards.
+    std::string undo() {
+        run(steps.undo());
+        return drawn(state);
+    }
+    std::string redo() {
+        run(steps.redo());
+        return drawn(state);
+    }
+    void pull(const editor& from) { crdt::merge(state, from.state); }
+};
+
+} // namespace
+
+// Steps.
+
+TEST_CASE("a history serves a causal type that is no struct (rule U2)") {
+    crdt::text note, reader;
+    crdt::undo_history<crdt::text> steps;
+    reader.merge(steps.record(appending("cat"))(note, anna));
+    reader.merge(steps.record(erasing(1, 1))(note, anna));
+    reader.merge(steps.undo()(note, anna));
+    CHECK(note.value() == "cat");
+    CHECK(reader == note);
+    reader.merge(steps.redo()(note, anna));
+    CHECK(note.value() == "ct");
+    CHECK(reader == note);
+}
+
+TEST_CASE_FIXTURE(editor, "an empty history returns bottom") {
+    CHECK_FALSE(steps.can_undo());
+    CHECK_FALSE(steps.can_redo());
+    CHECK((run(steps.undo()) == page{}));
+    CHECK((run(steps.redo()) == page{}));
+}
+
+TEST_CASE_FIXTURE(editor,
+                  "a new step empties the redo stack, but an update without effect does not") {
+    type("a");
+    type("b");
+    CHECK(undo() == "a");
+    run(steps.record(&page::note, erasing(0, 0)));
+    CHECK(steps.can_redo());
+    type("c");
+    CHECK_FALSE(steps.can_redo());
+    CHECK(undo() == "a");
+    CHECK(undo().empty());
+}
+
+TEST_CASE_FIXTURE(editor, "extend joins the last step, but not across an undo") {
+    type("a");
+    type("b");
+    run(steps.extend(&page::note, appending("c")));
+    run(steps.extend(&page::tree, placing(1)));
+    CHECK(undo() == "a");
+    CHECK(redo() == "abc 1");
+    run(steps.extend(&page::note, appending("d")));
+    CHECK(undo() == "abc 1");
+}
+
+TEST_CASE_FIXTURE(editor, "a history keeps as many steps as it is told") {
+    steps = history(2);
+    for (const char* word : {"a", "b", "c"}) type(word);
+    undo();
+    CHECK(undo() == "a");
+    CHECK_FALSE(steps.can_undo());
+
+    steps = history(0);
+    type("d");
+    CHECK(undo() == "ad");
+}
+
+TEST_CASE_FIXTURE(editor,
+                  "an undo leaves unrecorded updates and fields that are not causal alone") {
+    run(steps.record([](page& edited, replica_id id) {
+        return page{appending("a")(edited.note, id), {}, {}, edited.visits.increment(id)};
+    }));
+    appending("b")(state.note, self);
+    CHECK(undo() == "b");
+    CHECK(state.visits.value() == 1);
+}
+
+TEST_CASE_FIXTURE(editor, "a function that takes its state by value is recorded too (rule U1)") {
+    type("abc");
+    // NOLINTBEGIN(performance-unnecessary-value-param)
+    run(steps.record(&page::note,
+                     [](crdt::text copy, replica_id id) { return copy.erase(id, 0, 1); }));
+    run(steps.record([](page copy, replica_id id) {
+        return page{copy.note.erase(id, 0, 1), placing(1)(copy.tree, id), {}, {}};
+    }));
+    // NOLINTEND(performance-unnecessary-value-param)
+    CHECK(drawn(state) == "c 1");
+    CHECK(undo() == "bc");
+    CHECK(undo() == "abc");
+}
+
+TEST_CASE_FIXTURE(editor,
+                  "text returns before what another user has restored at its place (rule U4)") {
+    editor other{{}, {}, bert};
+    type("ac");
+    other.pull(*this);
+    other.run(other.steps.record(&page::note, erasing(0, 1)));
+    other.undo();
+    other.state.note.insert(bert, 1, "b");
+    run(steps.record(&page::note, erasing(0, 1)));
+    pull(other);
+    CHECK(drawn(state) == "abc");
+    CHECK(undo() == "aabc");
+    CHECK(redo() == "abc");
+}
+
+TEST_CASE_FIXTURE(editor, "so does a letter, if an earlier step has erased that text (rule U4)") {
+    editor other{{}, {}, bert};
+    type("ac");
+    other.pull(*this);
+    other.run(other.steps.record(&page::note, erasing(0, 1))); // this delta is lost
+    crdt::merge(state, other.run(other.steps.undo()));
+    state.note.merge(other.state.note.insert(bert, 1, "b"));
+    run(steps.record(&page::note, erasing(1, 2)));
+    run(steps.record(&page::note, erasing(0, 1)));
+    CHECK(undo() == "ac");
+    CHECK(undo() == "aabc");
+}
+
+TEST_CASE_FIXTURE(editor, "an undo returns to what another user wrote amid the step (rule U3)") {
+    editor other{{}, {}, bert};
+    assigning(7, 1)(state.keys, self);
+    run(steps.record(&page::keys, assigning(7, 2)));
+    other.pull(*this);
+    assigning(7, 3)(other.state.keys, bert);
+    pull(other);
+    run(steps.extend(&page::keys, assigning(7, 4)));
+    CHECK(undo() == " 7=3");
+}
+
+TEST_CASE_FIXTURE(editor,
+                  "a redo does not hide a node that its undo has brought into view (rule U6)") {
+    editor other{{}, {}, bert};
+    run(steps.record(&page::tree, placing(1)));
+    run(steps.record(&page::tree, placing(2)));
+    other.pull(*this);
+    run(steps.record(&page::tree, placing(2, 1)));
+    other.state.tree.erase(bert, 1);
+    pull(other);
+    CHECK(drawn(state).empty());
+    CHECK(undo() == " 2");
+    CHECK(redo() == " 2");
+}
+
+// Owners of a state.
+
+namespace {
+
+/// apply(f) passes the function of an update to the owner of `state`, which is empty at first.
+template <class Apply>
+void check_owner(const page& state, Apply apply) {
+    history steps;
+    apply(update(steps.record(&page::note, appending("abc"))));
+    apply(steps.record([](gossip::changes<page>& change) {
+        change(&page::note, erasing(0, 1));
+        change(&page::tree, placing(1));
+        change(&page::keys, assigning(7, 70));
+    }));
+    CHECK(drawn(state) == "bc 1 7=70");
+    apply(update(steps.undo()));
+    CHECK(drawn(state) == "abc");
+    apply(update(steps.redo()));
+    CHECK(drawn(state) == "bc 1 7=70");
+    apply(update(steps.undo()));
+    apply(update(steps.undo()));
+    CHECK(drawn(state).empty());
+}
+
+gossip::identity lone_member() {
+    gossip::identity who;
+    who.name = "anna";
+    who.address = "anna:7000";
+    who.secret.resize(32, std::byte{1});
+    who.entropy.fill(std::byte{2});
+    who.started_ms = 1;
+    return who;
+}
+
+} // namespace
+
+TEST_CASE("a document's updates are undone, and their deltas bring a reader along") {
+    gossip::document<page> document, reader;
+    check_owner(document.state(), [&](auto f) {
+        reader.merge(document.update(anna, std::move(f)));
+        CHECK(reader.fingerprint() == document.fingerprint());
+    });
+}
+
+TEST_CASE("a stored document's updates are undone, and each undo is stored") {
+    gossip_test::memory_place place;
+    const auto open = [](gossip_test::memory_place& at) {
+        return gossip::stored_document<page>(gossip_test::memory_backend{&at},
+                                             gossip::test_seed{1});
+    };
+    auto document = open(place);
+    check_owner(document.state(), [&](auto f) {
+        document.update(std::move(f));
+        gossip_test::memory_place copy = place;
+        CHECK((open(copy).state() == document.state()));
+    });
+}
+
+TEST_CASE("an engine's updates are undone, with deltas that pass its checks") {
+    gossip::config settings = gossip::config_of(lone_member());
+    settings.incarnation = 1;
+    settings.check_updates = true;
+    gossip::engine<page> engine(settings, 1);
+    check_owner(engine.state(), [&](auto f) { engine.update(std::move(f)); });
+}
+
+TEST_CASE("a replica's updates are undone") {
+    gossip::replica<page> replica(lone_member());
+    check_owner(replica.state(), [&](auto f) { replica.update(std::move(f)); });
+}
+
+// Exceptions and rollbacks.
+
+TEST_CASE_FIXTURE(editor, "what a function has changed before it throws is a step (rule U8)") {
+    type("abc");
+    const auto fail_midway = [](page& edited, replica_id id) -> page {
+        edited.note.erase(id, 0, 1);
+        placing(1)(edited.tree, id);
+        throw planned_failure{};
+    };
+    CHECK_THROWS_AS(run(steps.record(fail_midway)), planned_failure);
+    CHECK(drawn(state) == "bc 1");
+    CHECK(undo() == "abc");
+    CHECK(undo().empty());
+}
+
+TEST_CASE("so is what a function of several changes has changed (rule U8)") {
+    gossip::document<page> document;
+    history steps;
+    const auto fail_midway = [](gossip::changes<page>& change) {
+        change(&page::tree, placing(1));
+        change(&page::tree, placing(1, 1));
+    };
+    CHECK_THROWS_AS(document.update(anna, steps.record(fail_midway)), crdt::invalid_parent);
+    CHECK(drawn(document.state()) == " 1");
+    document.update(anna, update(steps.undo()));
+    CHECK(drawn(document.state()).empty());
+}
+
+TEST_CASE_FIXTURE(editor, "a function that throws before any change is no step (rule U8)") {
+    type("a");
+    type("b");
+    undo();
+    CHECK_THROWS_AS(run(steps.record(&page::tree, placing(1, 1))), crdt::invalid_parent);
+    CHECK(redo() == "ab");
+}
+
+TEST_CASE_FIXTURE(editor, "no update is recorded twice at once") {
+    type("a");
+    history second;
+    const update inner = second.record(&page::note, appending("b"));
+    CHECK_THROWS_AS(run(steps.record(inner)), std::logic_error);
+    const update nested = steps.record(&page::note, appending("b"));
+    CHECK_THROWS_AS(run(steps.record(nested)), std::logic_error);
+    CHECK_THROWS_AS(run(steps.record(update(steps.undo()))), std::logic_error);
+    CHECK(drawn(state) == "a");
+    type("c");
+    CHECK(undo() == "a");
+    CHECK(undo().empty());
+}
+
+TEST_CASE_FIXTURE(editor, "a rollback clears the history (rule U8)") {
+    type("abc");
+    const page backup = state;
+    SUBCASE("of an insertion") { type("d"); }
+    SUBCASE("of an erasure") { run(steps.record(&page::note, erasing(0, 1))); }
+    SUBCASE("of an undo") { undo(); }
+    state = backup;
+
+    for (const bool is_redo : {false, true}) {
+        editor copy = *this;
+        CHECK((is_redo ? copy.redo() : copy.undo()) == "abc");
+        CHECK_FALSE((copy.steps.can_undo() || copy.steps.can_redo()));
+    }
+    type("e"); // may mint the dots of the lost step again
+    CHECK(undo() == "abc");
+    CHECK_FALSE(steps.can_undo());
+}
+
+TEST_CASE_FIXTURE(editor,
+                  "so does a rollback of an erasure that another user repeats in part (rule U8)") {
+    type("abc");
+    const page backup = state;
+    run(steps.record(&page::note, erasing(0, 3)));
+    state = backup;
+    state.note.erase(bert, 1, 2);
+    CHECK(undo() == "a");
+    CHECK_FALSE(steps.can_undo());
+}
+
+TEST_CASE_FIXTURE(editor, "a new replica id clears the history (rule U8)") {
+    type("a");
+    type("b");
+    undo();
+    self = bert;
+    CHECK(undo() == "a");
+    CHECK(redo() == "a");
+    type("c");
+    CHECK(undo() == "a");
+}
+
+TEST_CASE("no undo restores what a failed write has left in place (rule U8)") {
+    gossip_test::memory_place place;
+    gossip::stored_document<page> document(gossip_test::memory_backend{&place},
+                                           gossip::test_seed{1});
+    history steps;
+    document.update(update(steps.record(&page::note, appending("abc"))));
+    place.fails = true;
+    CHECK_THROWS_AS(document.update(update(steps.record(&page::note, erasing(0, 2)))),
+                    joinery::storage::store_failure);
+    place.fails = false;
+    document.update(update(steps.undo()));
+    CHECK(drawn(document.state()) == "abc");
+    CHECK_FALSE(steps.can_undo());
+}
+
+// Failed allocations.
+
+namespace {
+
+/// Has steps to undo and to redo, each of which both cancels and writes in every field.
+editor busy_editor() {
+    editor busy;
+    busy.type("abcdefgh");
+    for (int round = 1; round <= 4; ++round) {
+        busy.run(busy.steps.record(&page::note, erasing(1, 2)));
+        busy.run(busy.steps.extend(&page::note, appending(std::string(1, char('0' + round)))));
+        busy.run(busy.steps.extend(&page::keys, assigning(7, round)));
+        busy.run(busy.steps.extend(&page::tree, placing(round)));
+        busy.run(busy.steps.extend(&page::tree, placing(0, round)));
+    }
+    busy.undo();
+    return busy;
+}
+
+/// Fails each allocation of an update in turn. Afterwards the history is either empty, or still
+/// leads back to the empty page.
+void check_allocation_failures(const std::function<update(history&)>& function_of) {
+    const editor start = busy_editor();
+    std::size_t allocations = 0;
+    for (;; ++allocations) {
+        CAPTURE(allocations);
+        editor user = start;
+        const update f = function_of(user.steps);
+        if (!testing::runs_out(user, allocations, [&](editor& by) { by.run(f); })) break;
+
+        const page decoded = wire::decode<page>(wire::encode(user.state));
+        REQUIRE((decoded == user.state));
+        const std::string shown = drawn(user.state);
+        REQUIRE(drawn(decoded) == shown);
+        const bool is_cleared = !user.steps.can_undo();
+        REQUIRE_FALSE((is_cleared && user.steps.can_redo()));
+
+        editor redoing = user;
+        while (redoing.steps.can_redo()) redoing.redo();
+        while (redoing.steps.can_undo()) redoing.undo();
+        REQUIRE(drawn(redoing.state) == (is_cleared ? shown : ""));
+        user.type("z");
+        REQUIRE(user.undo() == shown);
+    }
+    CHECK(allocations > 10);
+}
+
+page edit_each_field(page& state, replica_id self) {
+    return {state.note.erase(self, 0, 2),
+            state.tree.erase(self, 3),
+            assigning(7, 9)(state.keys, self),
+            {}};
+}
+
+} // namespace
+
+TEST_CASE("a failed allocation leaves the state and the history valid (rule U8)") {
+    SUBCASE("record") {
+        check_allocation_failures([](history& steps) { return steps.record(edit_each_field); });
+    }
+    SUBCASE("undo") {
+        check_allocation_failures([](history& steps) { return steps.undo(); });
+    }
+    SUBCASE("redo") {
+        check_allocation_failures([](history& steps) { return steps.redo(); });
+    }
+}
+
+// Large steps.
+
+namespace {
+
+/// The least processor time of undoing and redoing the step that record(editor, size) makes.
+std::clock_t time_of_undo(void (*record)(editor&, int), int size) {
+    editor user;
+    record(user, size);
+    const std::string shown = drawn(user.state);
+    std::clock_t least = std::numeric_limits<std::clock_t>::max();
+    for (int attempt = 0; attempt < 3; ++attempt) {
+        const std::clock_t start = std::clock();
+        user.run(user.steps.undo());
+        user.run(user.steps.redo());
+        least = std::min(least, std::clock() - start);
+    }
+    CHECK(drawn(user.state) == shown);
+    CHECK(user.undo() != shown);
+    return least;
+}
+
+/// 20 times the size takes about 30 times as long, and would take 400 times if it were quadratic.
+void check_growth(void (*record)(editor&, int)) {
+    constexpr int small = 100;
+    const std::clock_t base = std::max<std::clock_t>(time_of_undo(record, small), 1);
+    const auto ratio = time_of_undo(record, 20 * small) / base;
+    CHECK(ratio < 150);
+}
+
+} // namespace
+
+TEST_CASE("the time of a large undo is not quadratic") {
+    SUBCASE("an erased text of many runs") {
+        check_growth([](editor& user, int size) {
+            for (int n = 0; n < size; ++n)
+                user.state.note.insert(bert, user.state.note.size() / 3, "x");
+            user.run(user.steps.record(&page::note, erasing(0, user.state.note.size())));
+        });
+    }
+    SUBCASE("every other letter") {
+        check_growth([](editor& user, int size) {
+            user.state.note.insert(bert, 0, std::string(2 * static_cast<std::size_t>(size), 'x'));
+            for (std::size_t at = 0; at < user.state.note.size(); ++at)
+                user.run(user.steps.extend(&page::note, erasing(at, 1)));
+        });
+    }
+    SUBCASE("an erased chain of nodes") {
+        check_growth([](editor& user, int size) {
+            placing(0)(user.state.tree, bert);
+            for (int n = 1; n < size; ++n) placing(n, n - 1)(user.state.tree, bert);
+            const auto erase = [](outline& tree, replica_id self) { return tree.erase(self, 0); };
+            user.run(user.steps.record(&page::tree, erase));
+        });
+    }
+    SUBCASE("a list that is moved into a chain") {
+        check_growth([](editor& user, int size) {
+            for (int n = 0; n < size; ++n) placing(n)(user.state.tree, bert);
+            for (int n = 1; n < size; ++n)
+                user.run(user.steps.extend(&page::tree, placing(n, n - 1)));
+        });
+    }
+    SUBCASE("overwritten keys") {
+        check_growth([](editor& user, int size) {
+            for (int n = 0; n < size; ++n) assigning(n, 0)(user.state.keys, bert);
+            for (int n = 0; n < size; ++n)
+                user.run(user.steps.extend(&page::keys, assigning(n * 7 % size, 1)));
+        });
+    }
+}
+
+} // namespace undo_history_test
