@@ -13,8 +13,8 @@ set(long_tests_of_crdt
   bounded_history causality composites equal_keys merge_encoded ordered_tree_large
   ordered_tree_reports row_map scattered traps_causal tree tree_model unordered_lww_map)
 set(long_tests_of_gossip
-  cancelled_values catching_up channel exactness handover matrix_scenes mixture repair session
-  simulation tree trust_model watch)
+  cancelled_values catching_up channel exactness handover matrix_scenes mixture ordered_tree repair
+  session simulation tree trust_model watch)
 set(long_tests_of_merkle random_sessions)
 set(long_tests_of_shards overload)
 set(long_tests_of_stream
@@ -30,7 +30,7 @@ set(sampled_tests
   crdt/laws_ordered_tree crdt/ordered_tree_reports crdt/unordered_lww_map
   gossip/channel gossip/handover gossip/scenarios_data gossip/session gossip/tree gossip/trust_model
   # lifetimes: failed allocations, and callbacks that destroy their handles
-  crdt/scattered gossip/watch
+  crdt/scattered gossip/ordered_tree gossip/watch
   # pointers into dot stores: the index of an ordered tree, and the journals of undo
   crdt/tree_model crdt/undo_schedules
   # a schedule each of engine, replica, stored document and sync

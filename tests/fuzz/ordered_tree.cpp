@@ -127,7 +127,7 @@ public:
         for (const auto& [each, place] : places_)
             fuzz::require(each == changed || !before.contains(each) || before.at(each) == place,
                           "no other node jumps");
-        return delta != tree();
+        return !delta.context().empty();
     }
 
 private:

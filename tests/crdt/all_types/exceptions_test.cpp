@@ -323,6 +323,7 @@ TEST_CASE("without memory the index of an ordered tree follows a merge, or is bu
     for (int n = 0; n < 3; ++n) mine.insert(a, item(n), mine.gap({}));
     tree other = mine;
     mine.move(a, item(0), mine.gap(item(1)));
+    mine.insert(a, item(4), mine.gap(item(2))); // the merge's last allocation hides it
     other.move(b, item(1), other.gap(item(0)));
     other.insert(b, item(3), other.gap(item(1)));
     other.erase(b, item(2));
@@ -330,9 +331,11 @@ TEST_CASE("without memory the index of an ordered tree follows a merge, or is bu
     for (std::size_t allowed = 0; allowed < 100; ++allowed) {
         CAPTURE(allowed);
         tree state = mine;
-        REQUIRE(state.size() == 3); // builds the index
+        REQUIRE(state.size() == 4); // builds the index
         const bool has_failed = runs_out(state, allowed, [&](tree& s) { s.merge(other); });
-        CHECK(state.value() == tree(state).value());
+        const tree without_index = state;
+        CHECK(state.value() == without_index.value());
+        CHECK(state.hidden() == without_index.hidden());
         CHECK((has_failed || state.value() == expected));
         CHECK((allowed < 99 || !has_failed));
     }

@@ -231,7 +231,7 @@ TEST_CASE("threads may read one ordered tree at once, although the first read bu
     for (int n = 0; n < 300; ++n) written.insert(anna, std::to_string(n), written.gap({}));
     const auto expected = written.value();
     for (int round = 0; round < 20; ++round) {
-        const outline shared = written;
+        const auto shared = wire::decode<outline>(wire::encode(written));
         std::array<std::thread, 4> readers;
         std::atomic<std::size_t> ready = 0, agreeing = 0;
         for (std::thread& each : readers)

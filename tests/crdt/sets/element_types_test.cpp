@@ -22,6 +22,7 @@
 #include <crdt/mv_register.hpp>
 #include <crdt/or_map.hpp>
 #include <crdt/or_set.hpp>
+#include <crdt/ordered_tree.hpp>
 #include <crdt/struct.hpp>
 #include <testing/random_history.hpp>
 
@@ -170,6 +171,21 @@ T value(int n) {
     return made<T>::of(n);
 }
 
+// A node, and the parent of one.
+template <class T>
+void check_nodes() {
+    using tree = crdt::ordered_tree<T>;
+    check<tree>("ordered_tree", [](tree& s, crdt::replica_id self, int n, bool less) {
+        if (less) return s.erase(self, value<T>(n));
+        const auto nodes = s.value();
+        if (nodes.empty() || s.contains(value<T>(n))) return s.insert(self, value<T>(n), s.gap({}));
+        const typename tree::parent_type parent(std::in_place, nodes.back().first);
+        tree delta = s.insert(self, value<T>(n), s.gap(parent));
+        CHECK((s.parent(value<T>(n)) == parent && s.children(parent).back() == value<T>(n)));
+        return delta;
+    });
+}
+
 // An element by dot, and a key with a value.
 template <class T>
 void check_some() {
@@ -239,6 +255,15 @@ TEST_CASE("containers hold pairs, arrays, lists, optionals and variants") {
 TEST_CASE("containers hold structs whose members begin with other values than zero") {
     check_all<settings>();
     check_some<adapted>();
+}
+
+TEST_CASE("the nodes of an ordered tree are any elements") {
+    check_nodes<bool>();
+    check_nodes<crdt::int128>();
+    check_nodes<reach>();
+    check_nodes<std::optional<bool>>();
+    check_nodes<std::variant<std::uint16_t, std::string>>();
+    check_nodes<adapted>();
 }
 
 TEST_CASE("a column of strings keeps their order through holes, copies and compaction") {

@@ -5,6 +5,7 @@
 #include "../support/seeds.hpp"
 #include "../support/shared_state.hpp"
 
+#include <crdt/row_map.hpp>
 #include <gossip/sync.hpp>
 
 #include <doctest/doctest.h>
@@ -132,6 +133,30 @@ TEST_CASE("a watch of a map of ordered trees gives the old tree and the new one"
             });
         });
     CHECK(log == "none > a;a > b;");
+}
+
+struct page {
+    BOOST_HANA_DEFINE_STRUCT(page, (outline, blocks));
+    bool operator==(const page&) const = default;
+};
+struct notebook {
+    BOOST_HANA_DEFINE_STRUCT(notebook, (crdt::row_map<std::string, page>, pages));
+    bool operator==(const notebook&) const = default;
+};
+
+TEST_CASE("a watch of rows reports a change of a row's ordered tree") {
+    gossip::document<notebook> document;
+    std::string log;
+    const auto handle = document.watch(&notebook::pages, [&](const auto& change) {
+        log += change.key + ": " + change.after->blocks.children().front() + ";";
+    });
+    for (const char* node : {"a", "b"})
+        document.update(anna, &notebook::pages, [&](auto& pages, auto self) {
+            return pages.update(self, "key", &page::blocks, [&](outline& blocks, auto id) {
+                return blocks.insert(id, node, blocks.gap({}, 0));
+            });
+        });
+    CHECK(log == "key: a;key: b;");
 }
 
 TEST_CASE("a watch equals its ordered tree, whatever deltas are lost, repeated or reordered") {
