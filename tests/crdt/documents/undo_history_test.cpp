@@ -240,6 +240,19 @@ TEST_CASE_FIXTURE(editor,
     CHECK(redo() == " 2");
 }
 
+TEST_CASE_FIXTURE(editor, "a redo revives a ring with the same node at the top (rule U5)") {
+    editor other{{}, {}, bert};
+    run(steps.record(&page::tree, placing(1)));
+    run(steps.extend(&page::tree, placing(2)));
+    other.pull(*this);
+    run(steps.extend(&page::tree, placing(2, 1)));
+    placing(1, 2)(other.state.tree, bert);
+    pull(other);
+    CHECK(drawn(state) == " 1 2<1");
+    CHECK(undo().empty());
+    CHECK(redo() == " 1 2<1");
+}
+
 // Owners of a state.
 
 namespace {

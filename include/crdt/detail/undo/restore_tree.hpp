@@ -156,10 +156,15 @@ private:
         if (now != nullptr && now->ring != nullptr && change_of(name) != nullptr) pin(*now->ring);
     }
     /// As a move does, an undo that takes a node out of a ring leaves the ring's top at the top.
+    /// That holds too if the top ceases to exist but keeps its placement, since a redo revives it.
     void pin(const vertex& ring_top) {
         const Node& name = *ring_top.name;
         const auto shown = ring_top.place->at_top();
-        if (change_of(name) != nullptr || into_.has_leaf({&name, {&shown}})) return;
+        const change* const planned = change_of(name);
+        const bool loses_placement =
+            planned != nullptr &&
+            (planned->restored || step_.minted.contains(ring_top.place.source));
+        if (loses_placement || into_.has_leaf({&name, {&shown}})) return;
         for (const auto& [d, old] : entry_of(name)->payloads())
             if (!old.is_existence()) undo_.pinned.add(d);
         undo_.pins.add(undo_.fresh.next());
