@@ -247,6 +247,20 @@ void check_each_node_once(const page& state) {
     });
 }
 
+/// The hidden nodes that undos have `shown`, and that redos have not put back.
+std::set<page_node> kept_out_of_hiding(const page& before, const std::set<page_node>& shown,
+                                       const page& redone) {
+    const auto place_in = [](const page& state, const page_node& node) {
+        const placement winner = winners_of(state)[node];
+        return std::pair(winner.parent, winner.position);
+    };
+    std::set<page_node> kept;
+    for (const page_node& node : hidden_nodes(before))
+        if (shown.contains(node) && place_in(redone, node) != place_in(before, node))
+            kept.insert(node);
+    return kept;
+}
+
 /// Adds the nodes that a page shows below those of `roots`.
 void add_descendants(std::set<page_node>& roots, const page& state) {
     for_each_tree(state, [&](int key, const outline_nodes& nodes) {
@@ -274,8 +288,8 @@ public:
         check_each_node_once(who.state());
     }
 
-    /// Each redo returns to the page before its undo. The exception: it does not hide a node that
-    /// the undo has brought into view. What belongs below that node may then differ too.
+    /// Each redo returns to the page before its undo. The exception: it does not take a node back
+    /// into hiding. What belongs below that node may then differ too.
     void undo_and_redo() {
         User& who = anyone();
         std::vector<page> pages; // before each undo, and after the last
@@ -283,14 +297,12 @@ public:
         for (auto count = 1 + random_.below(6); count != 0; --count)
             if (act(who, action::undo)) pages.push_back(who.state());
 
-        std::set<page_node> excepted;
+        std::set<page_node> shown_by_undos, excepted;
         for (std::size_t undos = pages.size() - 1; undos != 0; --undos) {
             const page& expected = pages[undos - 1];
             act(who, action::redo);
-            const std::set<page_node> after_undo = shown_nodes(pages[undos]);
-            const std::set<page_node> after_redo = shown_nodes(who.state());
-            for (const page_node& node : hidden_nodes(expected))
-                if (after_undo.contains(node) && after_redo.contains(node)) excepted.insert(node);
+            shown_by_undos.merge(shown_nodes(pages[undos]));
+            excepted.merge(kept_out_of_hiding(expected, shown_by_undos, who.state()));
             add_descendants(excepted, expected);
             add_descendants(excepted, who.state());
             expect(drawn(who.state(), excepted) == drawn(expected, excepted),
