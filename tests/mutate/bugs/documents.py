@@ -1,0 +1,71 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Each drops a rule of the ordered tree or of undo. `--files 'model|schedules'` leaves only the
+random checks, which find at least one bug of each rule."""
+
+from subject import Edit, UnitTests, before, instead, unless
+
+TREE = "../ordered_tree"
+HISTORY = "../undo_history"
+POSITION = "tree/position"
+SEQUENCE = "undo/restore_sequence"
+RESTORE_TREE = "undo/restore_tree"
+STEP = "undo/field_step"
+DOTS = "undo/step_dots"
+
+BUGS: dict[str, list[Edit]] = {
+    "T2_turn_ignores_the_target": instead(TREE, "index().greatest_turn(*to.parent_)", "0"),
+    "T4_least_turn_at_the_top": instead(
+        "tree/tree_index", "at->place.beats(ring_top->place)", "ring_top->place.beats(at->place)"
+    ),
+    "T4_move_does_not_pin": unless(TREE, "if (exists) pin_ring_top(self, *known, delta);"),
+    "T4_erase_does_not_pin": [
+        (TREE, "pin_ring_top(self, *known, delta); } else {", "if (!BUG) @"),
+    ],
+    "T4_undo_does_not_pin": unless(RESTORE_TREE, "pin(*now->ring);"),
+    "T4_undo_does_not_pin_a_leaving_top": instead(
+        RESTORE_TREE, "planned->restored || step_.minted.contains(ring_top.place.source)", "true"
+    ),
+    "T5_no_stem_reused": unless(POSITION, "return reused;"),
+    "T5_older_neighbour_first": instead(POSITION, "counter_in(lower) < counter_in(upper)", "false"),
+    "T5_no_move_reuses_a_stem": instead(POSITION, "counter_in(neighbour) != counter_ - 1", "true"),
+    "T5_any_move_reuses_a_stem": [(POSITION, "if (is_move &&", "@ !BUG &&")],
+    "T5_open_ends_halve": instead(POSITION, "lower.empty() != upper.empty()", "false"),
+    "U3_restores_beside_a_later_write": instead(DOTS, "step_.is_later(live)", "false"),
+    "U3_restores_an_erased_entry": instead(DOTS, "!step_.overwritten.contains(cancelled)", "true"),
+    "U3_restores_beside_a_later_move": instead(RESTORE_TREE, "!later.winner", "true"),
+    "U3_extension_keeps_old_values": unless(STEP, "superseded.push_back(d);"),
+    "U4_not_cut_at_live_elements": instead(
+        SEQUENCE, "live_.in_order().after(gap)", "sequence_place{}"
+    ),
+    "U4_not_cut_at_other_steps": unless(SEQUENCE, "other_runs_.push_back(first);"),
+    "U4_single_letters_ignore_other_steps": instead(
+        SEQUENCE, "lies_in_restored(first.in)", "false"
+    ),
+    "U4_behind_restored_runs": unless(SEQUENCE, "path = hanging_on(old.in, old.index, rank - 1);"),
+    "U4_never_beside": unless(SEQUENCE, "path = std::move(beside);"),
+    "U4_beside_despite_obstacles": instead(
+        SEQUENCE, "!is_before(start_of(beside), limit)", "false"
+    ),
+    "U5_ring_top_returns_into_the_ring": instead(
+        "undo/store_journal", "node->ring != node", "true"
+    ),
+    "U6_move_hides": before(
+        RESTORE_TREE, "for (std::size_t i = way.size();", "if (end.is_known) return way.size();"
+    ),
+    "U6_move_closes_a_ring": before(
+        RESTORE_TREE,
+        "const change* const planned = change_of(*way[i]);",
+        "if (!end.is_known) break;",
+    ),
+    "U7_no_heirs": unless(STEP, "undo.fresh.rename(dots_.minted);"),
+    "U8_history_survives_a_new_id": instead(HISTORY, "self != self_", "false"),
+    "U8_rollback_of_dots_unseen": instead(STEP, "dots_.minted.leq(value.context())", "true"),
+    "U8_rollback_of_an_erasure_unseen": unless(STEP, "witness_ = d;"),
+    "U8_only_one_erased_dot_checked": instead(HISTORY, "!from.back().is_applied(state)", "false"),
+    "U8_throwing_function_is_no_step": [
+        (HISTORY, "recorded.drop_survivors();", "if (BUG) return; @")
+    ],
+    "U8_history_survives_a_failed_allocation": [(HISTORY, "clear(); throw;", "if (!BUG) @")],
+}
+
+SUBJECT = UnitTests("include/crdt/detail/{}.hpp", BUGS, "tests/crdt/documents/[tu]*_test.cpp")
