@@ -22,6 +22,14 @@
 
 namespace joinery::crdt {
 
+namespace detail {
+
+struct missing_node : out_of_range {
+    const char* what() const noexcept override { return "the node is not in the tree"; }
+};
+
+} // namespace detail
+
 /// A place between the children of a node, to insert or move a node to. It is a value: it stays
 /// valid while the tree changes, even if its neighbours leave.
 template <class Node>
@@ -80,6 +88,14 @@ public:
         }
         return all;
     }
+    std::vector<Node> descendants(const parent_type& parent) const {
+        std::vector<Node> all;
+        if (const vertex* const found = index().find_parent(parent))
+            index().for_each_within(*found, [&](const vertex& each) {
+                if (&each != found) all.push_back(*each.name);
+            });
+        return all;
+    }
     std::vector<std::pair<Node, parent_type>> value() const {
         std::vector<std::pair<Node, parent_type>> all;
         all.reserve(size());
@@ -113,7 +129,7 @@ private:
     const detail::tree_index<Node>& index() const { return detail::tree_access::index(*this); }
     const vertex& shown(const Node& node) const {
         const vertex* const found = index().find_shown(node);
-        if (found == nullptr) throw out_of_range();
+        if (found == nullptr) throw detail::missing_node();
         return *found;
     }
     /// Nothing fits between equal positions, which only a reused id can make, so it passes those.
@@ -201,16 +217,20 @@ public:
     std::vector<Node> children(const parent_type& parent = {}) const {
         return this->live().children(parent);
     }
+    /// All nodes below a node, depth first and in order.
+    std::vector<Node> descendants(const parent_type& parent) const {
+        return this->live().descendants(parent);
+    }
     /// Each node with its parent, depth first and in order: as an outline is read.
     std::vector<std::pair<Node, parent_type>> value() const { return this->live().value(); }
     /// Nodes that are stored but not in the tree: an ancestor is erased or has not arrived, or they
     /// were moved while another replica erased them.
     std::vector<Node> hidden() const { return this->live().hidden(); }
 
-    /// The gap behind all children of a node; `gap({})` is at the top.
+    /// The gap after all children of a node; `gap({})` is at the top.
     tree_gap<Node> gap(const parent_type& parent) const { return this->live().gap(parent); }
-    /// The gap behind so many of its present children, among which a node that is about to move
-    /// counts too. Throws out_of_range.
+    /// The gap before the child at an index, which is counted before the move; or after the last.
+    /// Throws out_of_range.
     tree_gap<Node> gap(const parent_type& parent, std::size_t at) const {
         return this->live().gap(parent, at);
     }

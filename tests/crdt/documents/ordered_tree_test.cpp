@@ -97,7 +97,19 @@ TEST_CASE("a gap that does not exist is out of range") {
     CHECK_THROWS_AS(tree.gap("a", 3), crdt::out_of_range);
     CHECK_THROWS_AS(tree.gap("absent", 1), crdt::out_of_range);
     CHECK_THROWS_AS(tree.gap_before("absent"), crdt::out_of_range);
-    CHECK_THROWS_AS(tree.gap_after("absent"), crdt::out_of_range);
+    CHECK_THROWS_WITH_AS(tree.gap_after("absent"), "the node is not in the tree",
+                         crdt::out_of_range);
+}
+
+TEST_CASE("the descendants of a node are listed depth first, without the node") {
+    outline tree;
+    for (const char* node : {"a", "b"}) tree.insert(bert, node, tree.gap({}));
+    for (const char* node : {"x", "y"}) tree.insert(bert, node, tree.gap("a"));
+    tree.insert(bert, "z", tree.gap("x"));
+    CHECK(tree.descendants("a") == names{"x", "z", "y"});
+    CHECK(tree.descendants({}) == names{"a", "x", "z", "y", "b"});
+    CHECK(tree.descendants("b").empty());
+    CHECK(tree.descendants("absent").empty());
 }
 
 TEST_CASE("no node goes below itself, or below a node that is not in the tree") {

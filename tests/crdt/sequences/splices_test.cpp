@@ -111,9 +111,8 @@ TEST_CASE("editors follow a text in a row, from the states before and after") {
                 rows.update(random.chance(1, 2) ? a : b, 7, &card::body, write);
             if (random.chance(1, 15)) rows.erase(a, 7);
             const card after = rows.find(7).value_or(card{});
-            const crdt::text_content &from = before.body.content(), &to = after.body.content();
-            crdt::for_each_splice<crdt::bytes>(from, to, editor.bytes());
-            crdt::for_each_splice<crdt::utf16>(from, to, editor.utf16());
+            crdt::for_each_splice<crdt::bytes>(before.body, after.body, editor.bytes());
+            crdt::for_each_splice<crdt::utf16>(before.body, after.body, editor.utf16());
             REQUIRE(editor.show(after.body.value()));
         }
     }
