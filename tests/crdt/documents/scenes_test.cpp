@@ -210,7 +210,7 @@ std::string play(const std::string& script) {
         a.history.clear();
         b.history.clear();
     }
-    CHECK(a.state == b.state);
+    CHECK((a.state == b.state));
     return shown + a.shown() +
            (b.cursor ? "@" + std::to_string(b.state.note.offset(*b.cursor)) : "");
 }

@@ -252,7 +252,7 @@ private:
             return false;
         }
         if (is_move && !before.exists(node)) {
-            expect(delta == tree(), "a missing node has moved");
+            expect(delta.context().empty(), "a missing node has moved");
             return false;
         }
         expect(before.may_place(node, parent), "an invalid parent is accepted");
