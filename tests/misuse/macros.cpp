@@ -109,6 +109,7 @@
 #include <crdt/ordered_tree.hpp>
 #include <crdt/print.hpp>
 #include <crdt/text.hpp>
+#include <crdt/undo_history.hpp>
 #include <joinery.hpp>
 #include <shards.hpp>
 #include <shards/stored_member.hpp>

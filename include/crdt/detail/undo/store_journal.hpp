@@ -11,8 +11,8 @@
 
 namespace joinery::crdt::detail {
 
-template <class K, class Below>
-std::pair<K, Below> parts_of_map(const dot_map<K, Below>&);
+template <class K, class Inner>
+std::pair<K, Inner> parts_of_map(const dot_map<K, Inner>&);
 /// The store below each key of a dot_map.
 template <class Store>
 using store_below = typename decltype(parts_of_map(std::declval<const Store&>()))::second_type;
