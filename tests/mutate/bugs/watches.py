@@ -12,7 +12,9 @@ BUGS: dict[str, list[Edit]] = {
     "gap_unseen": before("backlog", "if (delta == nullptr) has_gap_", "if (!delta) return;"),
     "unbounded": instead("backlog", "deltas_.size() > room_", "false"),
     "silent_resync": instead("mirror", "on_resync_()", "void()"),
-    "resync_keeps_removed": [("mirror", "side->for_each(", "if (!BUG || side != &field_) @")],
+    "resync_keeps_removed": [
+        ("mirror", "for_each_key_of(*side, note);", "if (!BUG || side != &field_) @")
+    ],
     "key_twice": instead("mirror", "changes_.back().key < each", "true"),
     "unchanged_reported": instead("mirror", "made.before == made.after", "false"),
     "expiry_unseen": unless(
