@@ -5,6 +5,7 @@
 #include "footprint.hpp"
 #include "struct.hpp"
 
+#include <algorithm>
 #include <concepts>
 #include <cstddef>
 #include <deque>
@@ -62,8 +63,9 @@ public:
         return recording(on_field(field, std::move(f)), true);
     }
 
-    /// The function of an update that reverts the last step of which anything is left. Its delta is
-    /// bottom if there is none.
+    /// The function of an update that reverts the last step. It skips a step of which nothing is
+    /// left, and one that added a node below which other nodes now stand. Its delta is bottom if no
+    /// step remains.
     [[nodiscard]] auto undo() {
         return detail::in_place{[this](State& state, replica_id self) {
             State delta{};
@@ -169,7 +171,7 @@ private:
     }
 
     /// Reverts the last step of `from`, and pushes the step that reverts that onto `to`. Returns
-    /// false if nothing was left of it.
+    /// false if nothing was left of it, or if it was skipped.
     bool revert(State& state, std::deque<step>& from, std::deque<step>& to, State& delta) {
         is_step_open_ = false;
         if (!from.back().is_applied(state)) {
@@ -180,7 +182,12 @@ private:
         typename step::reversals reversals;
         const bool has_effect = from.back().invert(state, self_, {&from, &to}, reversals, delta);
         from.pop_back();
-        if (!has_effect && &from == &undo_steps_) return false;
+        const bool hides_node = std::any_of(reversals.begin(), reversals.end(),
+                                            [](const auto& each) { return each.hides_node; });
+        if (&from == &undo_steps_ && (!has_effect || hides_node)) {
+            delta = State{};
+            return false;
+        }
 
         clear_on_failure([&] {
             step::apply(state, delta);

@@ -120,6 +120,29 @@ TEST_CASE("a history serves a causal type that is no struct (rule U2)") {
     CHECK(reader == note);
 }
 
+TEST_CASE_FIXTURE(editor, "undo skips a step whose node holds another user's node (rule U6)") {
+    editor other{.state = {}, .steps = {}, .self = bert};
+    other.run(other.steps.record(&page::tree, placing(9)));
+    type("a");
+    run(steps.record(&page::tree, placing(1)));
+    run(steps.record(&page::tree, placing(2, 1)));
+    run(steps.extend(&page::keys, assigning(2, 20)));
+    other.pull(*this);
+    other.run(other.steps.record(&page::tree, placing(9, 2)));
+    pull(other);
+
+    CHECK(undo() == " 1 2<1 9<2 2=20");
+    CHECK_FALSE(steps.can_undo());
+    CHECK(redo() == "a 1 2<1 9<2 2=20");
+    CHECK_FALSE(steps.can_redo());
+}
+
+TEST_CASE_FIXTURE(editor, "the delta of an undo has nothing of a step that it skips (rule U6)") {
+    run(steps.record(&page::tree, placing(1)));
+    state.tree.insert(bert, 9, state.tree.gap(1));
+    CHECK((run(steps.undo()) == page{}));
+}
+
 TEST_CASE_FIXTURE(editor, "an empty history returns bottom") {
     CHECK_FALSE(steps.can_undo());
     CHECK_FALSE(steps.can_redo());

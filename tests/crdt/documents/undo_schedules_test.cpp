@@ -76,6 +76,12 @@ void check_moves(const page& before, const page& after) {
     }
 }
 
+void check_nothing_hidden(const page& before, const page& after) {
+    const std::set<page_node> hidden = hidden_nodes(after);
+    for (const page_node& node : shown_nodes(before))
+        expect(!hidden.contains(node), "an undo hides a node");
+}
+
 /// A user's history, with the checks of each update.
 struct checked_history {
     history steps = history(1000);
@@ -96,6 +102,7 @@ struct checked_history {
             expect(!is_new_id || delta == page{}, "a step has outlived its replica id");
             check_moves(copy, state);
         }
+        if (what == action::undo) check_nothing_hidden(copy, state);
         accounts.note(what, self, before, facts_of(state));
         crdt::merge(copy, through_bytes(delta));
         expect(copy == state, "the delta does not have the effect of its update");
@@ -393,6 +400,17 @@ private:
     bool is_open_ = false;
 };
 
+std::set<page_node> hidden_nodes_and_parents(const page& state) {
+    const auto winners = winners_of(state);
+    std::set<page_node> all;
+    for (const page_node& node : hidden_nodes(state)) {
+        all.insert(node);
+        const auto placed = winners.find(node);
+        if (placed != winners.end()) all.emplace(node.first, placed->second.parent.value_or(""));
+    }
+    return all;
+}
+
 void retrace(rng& random) {
     team<user> others(random);
     user alone = left_alone(others, random);
@@ -401,8 +419,8 @@ void retrace(rng& random) {
     for (int i = 0; i < 50; ++i) {
         const action what = random_action(random);
         const page before = alone.state();
-        // No undo of a move hides the node, so a move out of hiding is not undone.
-        if (model.begins_step(what)) edits.spared = hidden_nodes(before);
+        // No undo hides a node, so a step that brings one out of hiding is not undone.
+        if (model.begins_step(what)) edits.spared = hidden_nodes_and_parents(before);
         alone.act(what, edits);
         if (what == action::undo)
             expect(drawn(alone.state()) == model.undo(drawn(before)), "an undo shows another page");

@@ -57,6 +57,7 @@ BUGS: dict[str, list[Edit]] = {
         "const change* const planned = change_of(*way[i]);",
         "if (!end.is_known) break;",
     ),
+    "U6_removal_hides": unless(RESTORE_TREE, "undo_.hides_node = true;"),
     "U7_no_heirs": unless(STEP, "undo.fresh.rename(dots_.minted);"),
     "U8_history_survives_a_new_id": instead(HISTORY, "self != self_", "false"),
     "U8_rollback_of_dots_unseen": instead(STEP, "dots_.minted.leq(value.context())", "true"),

@@ -18,7 +18,7 @@ namespace joinery::crdt::detail {
 /// Value      a node returns under its name, to its old parent and position, in a new turn.
 /// Invariant  a node that exists before and after stays where it is, if its move would hide it or
 ///            close a ring. That is judged with all other changes of the undo in effect.
-/// Cost       O(log n) for each node of the step, and for each of their ancestors.
+/// Cost       O(log n) for each node of the step, and for each of their ancestors and children.
 template <class Node>
 class tree_restorer {
     using store = tree_store<Node>;
@@ -142,11 +142,21 @@ private:
         }
     }
 
+    /// Whether a node is in the tree, and the undo leaves one of its children below it.
+    bool keeps_child(const Node& name) {
+        bool keeps = false;
+        if (const vertex* const now = index_.find_shown(name))
+            now->children.for_each(
+                [&](const vertex& child) { keeps = keeps || change_of(*child.name) == nullptr; });
+        return keeps;
+    }
+
     void carry_out(const Node& name, const change& planned) {
         if (planned.stays) {
             entry_of(name)->for_each([&](const dot& d, const auto&) { undo_.kept.add(d); });
             return;
         }
+        if (!planned.target && keeps_child(name)) undo_.hides_node = true;
         if (planned.revived) put(undo_.fresh.mint(*planned.revived), name, {});
         if (const auto& old = planned.restored) {
             const std::uint64_t turn = (std::max)(routes_.at(name).turn, next_turn(planned.turn));

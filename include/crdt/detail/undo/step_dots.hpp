@@ -130,6 +130,7 @@ struct reversal {
     /// Dots that only write down what is shown already, and those that they cancel. A redo leaves
     /// them alone.
     causal_context pins, pinned;
+    bool hides_node = false; ///< it removes a node of a tree, and leaves a child of that node
 };
 
 } // namespace joinery::crdt::detail
