@@ -29,10 +29,7 @@ struct board {
 };
 
 struct surroundings : docs_test::own_folder {
-    surroundings() { tree.insert(me, "milk", tree.gap({})); }
-
     const crdt::replica_id me = crdt::replica_id::of("laptop", 1);
-    crdt::ordered_tree<std::string> tree;
 };
 
 } // namespace
