@@ -217,6 +217,28 @@ CRDTS: Tables = {
     "Loro": text_line("Loro"),
 }
 
+
+def beside_loro(row: str, scale: float = 1, *more: str) -> Line:
+    return [Figure((row + side,), scale=scale) for side in ("", ", Loro", *more)]
+
+
+def saved_board(age: str) -> Line:
+    return beside_loro(f"ordered_tree: bytes {age}", 1e-3, ", Loro without history")
+
+
+MOVES_AND_UNDO: Tables = {
+    "when it is new": saved_board("of a new board"),
+    "after 100,000 moves": saved_board("after 100,000 moves"),
+    "after a million moves": saved_board("after a million moves"),
+    "a local move": beside_loro("ordered_tree: a local move"),
+    "a received move": beside_loro("ordered_tree: a received move and its parent"),
+    "the delta of a move": beside_loro("ordered_tree: bytes of a move"),
+    "a recorded edit": beside_loro("undo_history: a recorded edit"),
+    "the mean undo": beside_loro("undo_history: an undo"),
+    "undo of erasing": beside_loro("undo_history: undo of erasing all"),
+    "the delta of that undo": beside_loro("undo_history: bytes to undo erasing all", 1e-3),
+}
+
 COMPILERS = ("clang++-16 -O0", "g++ -O2")
 
 
@@ -475,7 +497,7 @@ README: Tables = {
 
 PAGES = {
     "docs/performance.md": {
-        **(MERKLE | SYNC | GOSSIP | CRDTS | COMPILING),
+        **(MERKLE | SYNC | GOSSIP | CRDTS | MOVES_AND_UNDO | COMPILING),
         **(CHECKPOINTER | KEYED_STATE | CONSUMER),
         **(JOBS | REPLICAS | SHARDS | OTHER_EXTRAS),
     },
