@@ -104,7 +104,8 @@ public:
     template <text_unit Unit, std::invocable<const splice&> F>
     bool merge(const text& delta, F f) {
         const auto report = [&](const auto& each) {
-            f(splice{each.offset, each.erased, each.inserted});
+            const splice converted{each.offset, each.erased, each.inserted};
+            f(converted);
         };
         // Splices go from the end to the start, so each one also holds in the text before them all.
         return core::merge_with_changes(delta, report, [&](auto& each) {

@@ -125,7 +125,7 @@ TEST_CASE("a change of a text in a map is one splice, and no change is none") {
     notes.update(a, 1, [](auto& note, auto self) { return note.erase(self, 4, 6); });
 
     std::vector<std::size_t> seen;
-    const auto note = [&](const crdt::splice& s) { seen.insert(seen.end(), {s.offset, s.erased}); };
+    const auto note = [&](auto& s) { seen.insert(seen.end(), {s.offset, s.erased}); };
     crdt::for_each_splice(before, before, note);
     CHECK(seen.empty());
     crdt::for_each_splice(before, *notes.find(1), note);
