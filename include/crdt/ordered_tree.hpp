@@ -31,7 +31,8 @@ struct missing_node : out_of_range {
 } // namespace detail
 
 /// A place between the children of a node, to insert or move a node to. It is a value: it stays
-/// valid while the tree changes, even if its neighbours leave.
+/// valid while the tree changes, even if its neighbours leave. A node goes after those that have come
+/// into the gap meanwhile, so one gap serves a drag of several nodes.
 template <class Node>
 class tree_gap {
 public:
@@ -262,11 +263,21 @@ private:
             }
         if (!exists) put(delta, mint(delta, self), node, {});
         const dot minted = mint(delta, self);
-        auto position = detail::position_writer(minted).between(to.lower_, to.upper_, exists);
-        if (position.size() > detail::max_position) throw no_place_left();
+        auto position =
+            detail::position_writer(minted).between(lower_bound_of(to, *parent), to.upper_, exists);
+        const bool fits = to.upper_.empty() || position < to.upper_;
+        if (!fits || position.size() > detail::max_position) throw no_place_left();
         put(delta, minted, node, {detail::next_turn(turn), to.parent_, std::move(position)});
         if (exists) pin_ring_top(self, *known, delta);
         return this->applied(std::move(delta));
+    }
+    /// The position of the last node that is now in a gap, or else of its lower neighbour.
+    static std::string_view lower_bound_of(const tree_gap<Node>& gap, const vertex& parent) {
+        const std::size_t end = parent.children.partition_point([&](const vertex& child) {
+            return gap.upper_.empty() || child.place->position < gap.upper_;
+        });
+        if (end == 0) return gap.lower_;
+        return (std::max)(gap.lower_, parent.children[end - 1].place->position);
     }
     /// When a node leaves a ring, the ring's top would jump to the parent that its placement names.
     /// So the delta puts it at the top for good, in the same turn: a concurrent move of it wins.

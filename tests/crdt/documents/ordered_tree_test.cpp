@@ -92,6 +92,19 @@ TEST_CASE("a gap counts the moved node, and outlives its neighbours (rule T6)") 
     CHECK(drawn(tree) == "b(c) new d");
 }
 
+TEST_CASE("nodes that go to one gap stand in the order in which they came (rule T6)") {
+    for (const auto self : {anna, bert}) {
+        outline tree;
+        for (const char* node : {"z", "a"}) tree.insert(anna, node, tree.gap({}, 0));
+        const auto gap = tree.gap_before("z");
+        for (const char* node : {"1", "2", "3"}) tree.insert(self, node, gap);
+        CHECK(drawn(tree) == "a 1 2 3 z");
+        const auto start = tree.gap({}, 0);
+        for (const char* node : {"z", "3", "1"}) tree.move(self, node, start);
+        CHECK(drawn(tree) == "z 3 1 a 2");
+    }
+}
+
 TEST_CASE("a gap that does not exist is out of range") {
     const outline tree = sample();
     CHECK_THROWS_AS(tree.gap("a", 3), crdt::out_of_range);
@@ -197,6 +210,21 @@ TEST_CASE("a move that finds no position leaves its node where it was") {
     CHECK_THROWS_AS(tree.move(bert, "y", tree.gap({})), crdt::no_place_left);
     CHECK(tree == before);
     CHECK(drawn(tree) == "x(y)");
+}
+
+TEST_CASE("nothing is put before the least position") {
+    outline tree = with_placement({1, std::nullopt, string(1, '\0')});
+    CHECK_THROWS_AS(tree.insert(bert, "y", tree.gap({}, 0)), crdt::no_place_left);
+}
+
+TEST_CASE("siblings that go below an empty node and back have room again") {
+    outline tree = with_placement({1, std::nullopt, string(4096, '\xff')});
+    tree.insert(bert, "spare", tree.gap({}, 0));
+    tree.move(bert, "x", tree.gap("spare"));
+    tree.move(bert, "x", tree.gap({}));
+    tree.insert(bert, "y", tree.gap({}));
+    CHECK(drawn(tree) == "spare x y");
+    CHECK(tree.find("y")->position.size() < 10);
 }
 
 TEST_CASE("a received position has 1 to 4,096 bytes") {
