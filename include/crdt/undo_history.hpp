@@ -27,7 +27,8 @@ namespace joinery::crdt {
 /// State      for each step the dots that it minted, and a copy of what it cancelled.
 /// Invariant  an undo leaves later writes of others alone. The history clears itself if the state
 ///            was rolled back behind it, or if the id has changed.
-/// Cost       recording O(|δ| log n); an undo the same, and O(steps) if it restores something.
+/// Cost       recording O(log n) for each dot of the entries that change; an undo the same, and
+///            O(steps).
 template <class State>
 class undo_history {
     static_assert(detail::has_causal_field<State>,
@@ -41,8 +42,9 @@ public:
 
     /// Wraps the function of an update, f(state&, id) or f(changes&), so that it becomes a new
     /// step, and nothing is left to redo. An update that changes nothing is no step. If f throws,
-    /// what it has changed belongs to the step. If memory runs out for the step itself, the history
-    /// is cleared.
+    /// what it has changed belongs to the step. The history is cleared if memory runs out for the
+    /// step itself, or if f assigns a value or merges other replicas' writes instead of calling
+    /// mutators.
     template <class F>
     [[nodiscard]] auto record(F f) {
         return recording(std::move(f), false);
@@ -163,9 +165,10 @@ private:
         clear_on_failure([&] { add(recorded); });
     }
     void add(recorder& recorded) {
+        if (!recorded.is_complete()) return clear();
         if (!recorded.has_changed() || max_steps_ == 0) return;
         redo_steps_.clear();
-        if (!std::exchange(is_step_open_, true)) undo_steps_.emplace_back();
+        if (!std::exchange(is_step_open_, true) || undo_steps_.empty()) undo_steps_.emplace_back();
         undo_steps_.back().add(recorded);
         if (undo_steps_.size() > max_steps_) undo_steps_.pop_front();
     }
@@ -180,7 +183,13 @@ private:
         }
         recorder recorded(state, self_);
         typename step::reversals reversals;
-        const bool has_effect = from.back().invert(state, self_, {&from, &to}, reversals, delta);
+        bool has_effect = false;
+        try {
+            has_effect = from.back().invert(state, self_, {&from, &to}, reversals, delta);
+        } catch (const no_place_left&) {
+            from.pop_back(); // it would block all older steps
+            throw;
+        }
         from.pop_back();
         const bool hides_node = std::any_of(reversals.begin(), reversals.end(),
                                             [](const auto& each) { return each.hides_node; });

@@ -2,6 +2,7 @@
 // What an undo_history does with each kind of update function and of owner, and when those fail.
 #include <algorithm>
 #include <cstddef>
+#include <cstdint>
 #include <ctime>
 #include <functional>
 #include <limits>
@@ -229,8 +230,12 @@ TEST_CASE_FIXTURE(editor, "so does a letter, if an earlier step has erased that 
     editor other{{}, {}, bert};
     type("ac");
     other.pull(*this);
-    other.run(other.steps.record(&page::note, erasing(0, 1))); // this delta is lost
-    crdt::merge(state, other.run(other.steps.undo()));
+    other.run(other.steps.record(&page::note, erasing(0, 1)));
+    const crdt::causal_context erased = other.state.note.context();
+    const crdt::text undone = other.run(other.steps.undo()).note;
+    // Repair may bring the new letter ahead of the erasure.
+    state.note.merge(crdt::detail::causal_access::make<crdt::text>(
+        undone.content(), undone.context().difference(erased)));
     state.note.merge(other.state.note.insert(bert, 1, "b"));
     run(steps.record(&page::note, erasing(1, 2)));
     run(steps.record(&page::note, erasing(0, 1)));
@@ -452,6 +457,91 @@ TEST_CASE("no undo restores what a failed write has left in place (rule U8)") {
     CHECK_FALSE(steps.can_undo());
 }
 
+TEST_CASE("the undo of an erasure that the server has refused doubles nothing (rule U2)") {
+    gossip_test::memory_place place;
+    gossip::stored_document<page> device(gossip_test::memory_backend{&place}, gossip::test_seed{1});
+    gossip::document<page> server;
+    const auto sync = [&] {
+        const auto erases_nothing = [](const page& news) { return !news.note.removes(); };
+        auto session = device.sync();
+        while (const auto request = session.request())
+            session.receive(server.answer(*request, erases_nothing));
+    };
+    history steps;
+    device.update(update(steps.record(&page::note, appending("my essay"))));
+    sync();
+    device.update(update(steps.record(&page::note, erasing(3, 5))));
+    sync();
+    device.update(update(steps.undo()));
+    sync();
+    CHECK(drawn(server.state()) == "my essay");
+    device.discard_refused();
+    sync();
+    CHECK(drawn(device.state()) == "my essay");
+}
+
+TEST_CASE_FIXTURE(editor, "an undo that overtakes its step doubles nothing (rule U2)") {
+    type("abc");
+    run(steps.record(&page::keys, assigning(7, 1)));
+    page reader = state;
+    run(steps.record(&page::note, erasing(0, 2)));
+    run(steps.extend(&page::keys, assigning(7, 2)));
+    crdt::merge(reader, run(steps.undo()));
+    CHECK(reader.note.value() == "abc");
+    CHECK(reader.keys.find(7)->dot_count() == 1);
+}
+
+TEST_CASE_FIXTURE(editor, "a function that assigns or merges clears the history (rule U8)") {
+    type("hello world");
+    const auto on_a_copy = [](auto change) {
+        return [change](crdt::text& note, replica_id id) {
+            crdt::text copy = note;
+            crdt::text delta = change(copy, id);
+            note = copy;
+            return delta;
+        };
+    };
+    const auto replacing = [](crdt::text& note, replica_id id) {
+        return note.assign(id, "hello there");
+    };
+    SUBCASE("a copy with other text") { run(steps.record(&page::note, on_a_copy(replacing))); }
+    SUBCASE("a copy with less") { run(steps.record(&page::note, on_a_copy(erasing(0, 6)))); }
+    SUBCASE("another replica's delta") {
+        crdt::text other = state.note;
+        run(steps.record(&page::note, [&](crdt::text& note, replica_id) {
+            crdt::text delta = replacing(other, bert);
+            note.merge(delta);
+            return delta;
+        }));
+    }
+    const std::string shown = drawn(state);
+    CHECK_FALSE(steps.can_undo());
+    CHECK(undo() == shown);
+}
+
+TEST_CASE_FIXTURE(editor, "a step whose text has no place left is dropped, and says so") {
+    crdt::detail::bunch_path path;
+    for (std::uint32_t depth = 1; depth <= crdt::detail::max_path; ++depth)
+        path = crdt::detail::bunch_path(path.get(), {depth - 1, true, 0, depth, bert});
+    crdt::text_content deepest;
+    deepest.put_run({path.get(), crdt::detail::max_path}, "x", 1);
+    crdt::causal_context seen;
+    seen.add(crdt::dot{bert, crdt::detail::max_path});
+    state.note.merge(crdt::detail::causal_access::make<crdt::text>(deepest, seen));
+
+    run(steps.record(&page::keys, assigning(7, 1)));
+    run(steps.record(&page::note, erasing(0, 1)));
+    CHECK_THROWS_AS(undo(), crdt::no_place_left);
+    CHECK(undo().empty());
+}
+
+TEST_CASE_FIXTURE(editor, "a history that was moved from records again") {
+    type("a");
+    const history taken = std::move(steps);
+    run(steps.extend(&page::note, appending("b"))); // NOLINT(bugprone-use-after-move)
+    CHECK(undo() == "a");
+}
+
 // Failed allocations.
 
 namespace {
@@ -549,7 +639,67 @@ void check_growth(void (*record)(editor&, int)) {
     CHECK(ratio < 150);
 }
 
+/// The least processor time of f(editor) after prepare(editor, size).
+template <class Prepare, class F>
+std::clock_t time_after(Prepare prepare, int size, F f) {
+    editor user;
+    prepare(user, size);
+    std::clock_t least = std::numeric_limits<std::clock_t>::max();
+    for (int attempt = 0; attempt < 5; ++attempt) {
+        const std::clock_t start = std::clock();
+        for (int i = 0; i < 20; ++i) f(user);
+        least = std::min(least, std::clock() - start);
+    }
+    return std::max<std::clock_t>(least, 1);
+}
+
+/// That f takes about as long, however much was prepared.
+template <class Prepare, class F>
+void check_independent(Prepare prepare, F f) {
+    CHECK(time_after(prepare, 10'000, f) / time_after(prepare, 100, f) < 8);
+}
+
 } // namespace
+
+TEST_CASE("a small update is quick beside a large step") {
+    SUBCASE("the step was extended between other updates") {
+        const auto extend = [](editor& user) {
+            user.run(user.steps.extend(&page::note, appending("a")));
+            appending("b")(user.state.note, anna);
+        };
+        check_independent(
+            [&](editor& user, int size) {
+                for (int n = 0; n < size; ++n) extend(user);
+            },
+            extend);
+    }
+    SUBCASE("the step has overwritten scattered keys, and now erases them") {
+        int next = 0;
+        const auto erase = [&](registers& keys, replica_id id) { return keys.erase(id, next++); };
+        check_independent(
+            [&](editor& user, int size) {
+                next = 0;
+                for (int n = 0; n < size; ++n)
+                    for (const int key : {n, -1 - n}) assigning(key, 0)(user.state.keys, bert);
+                for (int n = 0; n < size; ++n)
+                    user.run(user.steps.extend(&page::keys, assigning(n, 1)));
+            },
+            [&](editor& user) { user.run(user.steps.extend(&page::keys, erase)); });
+    }
+    SUBCASE("an earlier step has erased a text of many runs") {
+        check_independent(
+            [](editor& user, int size) {
+                for (int n = 0; n < size; ++n)
+                    user.state.note.insert(bert, user.state.note.size() / 3, "x");
+                user.run(user.steps.record(&page::note, erasing(0, user.state.note.size())));
+                user.type("word");
+            },
+            [](editor& user) {
+                user.run(user.steps.undo());
+                user.run(user.steps.redo());
+            });
+    }
+}
 
 TEST_CASE("the time of a large undo is not quadratic") {
     SUBCASE("an erased text of many runs") {

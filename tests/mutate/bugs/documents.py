@@ -30,13 +30,13 @@ BUGS: dict[str, list[Edit]] = {
     "T5_no_move_reuses_a_stem": instead(POSITION, "counter_in(neighbour) != counter_ - 1", "true"),
     "T5_any_move_reuses_a_stem": [(POSITION, "if (is_move &&", "@ !BUG &&")],
     "T5_open_ends_halve": instead(POSITION, "lower.empty() != upper.empty()", "false"),
+    "U2_old_dots_unclaimed": unless(STEP, "claimed.merge(undo.fresh.replaced());"),
     "U3_restores_beside_a_later_write": instead(DOTS, "step_.is_later(live)", "false"),
     "U3_restores_an_erased_entry": instead(DOTS, "!step_.overwritten.contains(cancelled)", "true"),
     "U3_restores_beside_a_later_move": instead(RESTORE_TREE, "!later.winner", "true"),
     "U3_extension_keeps_old_values": unless(STEP, "superseded.push_back(d);"),
-    "U4_not_cut_at_live_elements": instead(
-        SEQUENCE, "live_.in_order().after(gap)", "sequence_place{}"
-    ),
+    "U4_not_cut_at_live_elements": instead(SEQUENCE, "next_in(live_)", "sequence_place{}"),
+    "U4_not_cut_at_large_steps": unless(SEQUENCE, "large_others_.push_back(other);"),
     "U4_not_cut_at_other_steps": unless(SEQUENCE, "other_runs_.push_back(first);"),
     "U4_single_letters_ignore_other_steps": instead(
         SEQUENCE, "lies_in_restored(first.in)", "false"
@@ -60,7 +60,10 @@ BUGS: dict[str, list[Edit]] = {
     "U6_removal_hides": unless(RESTORE_TREE, "undo_.hides_node = true;"),
     "U7_no_heirs": unless(STEP, "undo.fresh.rename(dots_.minted);"),
     "U8_history_survives_a_new_id": instead(HISTORY, "self != self_", "false"),
-    "U8_rollback_of_dots_unseen": instead(STEP, "dots_.minted.leq(value.context())", "true"),
+    "U8_rollback_of_dots_unseen": instead(
+        STEP, "value.context().contains(*last_minted_)", "true"
+    ),
+    "U8_assignment_unseen": instead(HISTORY, "!recorded.is_complete()", "false"),
     "U8_rollback_of_an_erasure_unseen": unless(STEP, "witness_ = d;"),
     "U8_only_one_erased_dot_checked": instead(HISTORY, "!from.back().is_applied(state)", "false"),
     "U8_throwing_function_is_no_step": [

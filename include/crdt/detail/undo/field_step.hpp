@@ -7,6 +7,7 @@
 #include "store_journal.hpp"
 
 #include <algorithm>
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <stdexcept>
@@ -33,6 +34,7 @@ public:
         value_ = &value;
         self_ = self;
         last_before_ = value.context().last(self);
+        count_before_ = live().dot_count();
     }
     /// After an exception, the journal may have dots that were not cancelled in the end.
     void drop_survivors() {
@@ -41,6 +43,12 @@ public:
             if (live().holds(d)) survivors.push_back(d);
         });
         for (const dot& d : survivors) cancelled().drop(d);
+    }
+
+    /// False if dots came or went unseen, by an assignment or a merge of other replicas' writes.
+    bool is_complete() {
+        const std::uint64_t added = value_->context().last(self_) - last_before_;
+        return count_before_ + added == live().dot_count() + cancelled().dot_count();
     }
 
     const typename C::store& live() const { return causal_access::live(std::as_const(*value_)); }
@@ -60,6 +68,7 @@ private:
     C* value_ = nullptr;
     replica_id self_;
     std::uint64_t last_before_ = 0;
+    std::size_t count_before_ = 0;
 };
 
 /// What one step of undo did to one causal value: the dots that it minted, and a copy of what it
@@ -76,6 +85,7 @@ public:
         const store& journal = update.cancelled();
         if constexpr (!views_sequence<view>) drop_superseded(update.live(), journal, minted);
         dots_.minted.merge(minted);
+        for (const auto& range : minted.intervals()) last_minted_ = dot{range.replica, range.last};
 
         journal.for_each([&](const dot& d, const view& v) {
             if (!minted.contains(d)) witness_ = d;
@@ -89,17 +99,17 @@ public:
     /// False if the value was rolled back to before the step's last update, as far as O(log n) can
     /// tell.
     bool seems_applied(const C& value) const {
-        return dots_.minted.leq(value.context()) &&
+        return (!last_minted_ || value.context().contains(*last_minted_)) &&
                !(witness_ && causal_access::live(value).holds(*witness_));
     }
-    /// The same after a look at all that the step has cancelled.
+    /// The same after a look at all that the step has minted and cancelled.
     bool is_applied(const C& value) const {
         bool is_gone = true;
         cancelled_.for_each([&](const dot& d, const auto&) {
             is_gone =
                 is_gone && value.context().contains(d) && !causal_access::live(value).holds(d);
         });
-        return is_gone && seems_applied(value);
+        return is_gone && dots_.minted.leq(value.context()) && seems_applied(value);
     }
 
     /// The delta that reverts the step; `others` is what other steps have cancelled in the value.
@@ -114,6 +124,8 @@ public:
         causal_context claimed;
         live.for_each_in(dots_.minted.difference(undo.kept),
                          [&](const dot& d, const auto&) { claimed.add(d); });
+        // Else a replica that lacks the step, or has refused it, would show old and new dots.
+        claimed.merge(undo.fresh.replaced());
         claimed.merge(undo.pinned);
         claimed.merge(undo.fresh.minted());
         return causal_access::make<C>(std::move(restored), std::move(claimed));
@@ -172,16 +184,17 @@ private:
             else
                 dots_.beside.add(d);
         });
-        causal_context old;
-        cancelled_.for_leaf(entry, [&](const dot& d, const auto&) { old.add(d); });
-        if (is_written)
-            dots_.overwritten.merge(old);
-        else if (!dots_.overwritten.intersection(old).empty())
-            dots_.overwritten = dots_.overwritten.difference(old);
+        cancelled_.for_leaf(entry, [&](const dot& d, const auto&) {
+            if (is_written)
+                dots_.overwritten.insert(d);
+            else
+                dots_.overwritten.erase(d);
+        });
     }
 
     store cancelled_;
     step_dots dots_;
+    std::optional<dot> last_minted_;
     std::optional<dot> witness_; ///< a dot that the step's latest erasure cancelled
 };
 

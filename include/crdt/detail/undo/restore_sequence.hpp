@@ -21,7 +21,7 @@ namespace joinery::crdt::detail {
 ///            other replicas it is an ordinary bunch.
 /// Invariant  it is cut wherever an obstacle lies inside: a live element, or a run that another
 ///            step may restore. So elements keep their order, in whatever order steps are undone.
-/// Cost       O(log n) for each run, after sorting the runs of the other steps.
+/// Cost       O(log n) for each run and each other step.
 template <class Items>
 class sequence_restorer {
     using store = sequence_store<Items>;
@@ -42,18 +42,27 @@ public:
         const bool are_all_simple = std::all_of(runs.begin(), runs.end(), [](const run& each) {
             return each.count == 1 && !is_restored(each.first.in);
         });
-        for (const store* other : others)
-            other->for_runs([&](const sequence_place& first, piece, std::size_t) {
-                if (!are_all_simple || lies_in_restored(first.in)) other_runs_.push_back(first);
-            });
+        const auto note_run = [&](const sequence_place& first, piece, std::size_t) {
+            if (!are_all_simple || lies_in_restored(first.in)) other_runs_.push_back(first);
+        };
+        for (const store* other : others) {
+            if (other->dot_count() > elements_per_search * runs.size())
+                large_others_.push_back(other);
+            else
+                other->for_runs(note_run);
+        }
         std::sort(other_runs_.begin(), other_runs_.end(), is_before);
         for (std::size_t i = 0; i < runs.size(); ++i)
             restore_run(runs[i], i + 1 < runs.size() ? runs[i + 1].first : sequence_place{});
     }
 
 private:
-    /// The greatest rank of a restored run, and below any that typing gives to a bunch.
-    static constexpr std::int64_t restored_rank = -(std::int64_t{1} << 20);
+    /// The greatest rank of a restored run: the least that is encoded in one byte. Typing rarely gets
+    /// so low, and such a bunch then counts as restored.
+    static constexpr std::int64_t restored_rank = -64;
+
+    /// Searching another step's text once costs less than listing the runs of so many elements.
+    static constexpr std::size_t elements_per_search = 16;
 
     struct run {
         sequence_place first;
@@ -92,8 +101,13 @@ private:
         }
     }
     sequence_place next_obstacle(const sequence_place& after) const {
-        const auto gap = live_.find([&](const sequence_place& p) { return !is_before(after, p); });
-        const sequence_place element = live_.in_order().after(gap);
+        const auto next_in = [&](const sequence_body<Items>& body) {
+            const auto is_passed = [&](const sequence_place& p) { return !is_before(after, p); };
+            return body.in_order().after(body.find(is_passed));
+        };
+        sequence_place element = next_in(live_);
+        for (const store* large : large_others_)
+            element = (std::min)(element, large->with_body(next_in), is_before);
         const auto other =
             std::upper_bound(other_runs_.begin(), other_runs_.end(), after, is_before);
         return other == other_runs_.end() ? element : (std::min)(element, *other, is_before);
@@ -140,7 +154,8 @@ private:
     const sequence_body<Items>& live_;
     heirs& fresh_;
     store& into_;
-    std::vector<sequence_place> other_runs_; ///< where they begin, ascending
+    std::vector<const store*> large_others_;
+    std::vector<sequence_place> other_runs_; ///< where those of the rest begin, ascending
 };
 
 } // namespace joinery::crdt::detail

@@ -71,6 +71,9 @@ public:
         void drop_survivors() {
             zip([](auto& each) { each.drop_survivors(); }, fields_);
         }
+        bool is_complete() {
+            return std::apply([](auto&... each) { return (each.is_complete() && ...); }, fields_);
+        }
         bool has_changed() {
             return std::apply([](auto&... each) { return (each.has_changed() || ...); }, fields_);
         }

@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <set>
 #include <type_traits>
 #include <utility>
 #include <vector>
@@ -23,9 +24,9 @@ inline constexpr bool adds_up<keyed_view<K, Rest>> = adds_up<Rest>;
 
 /// How the dots of a causal value relate to one step of undo.
 struct step_dots {
-    causal_context minted;      ///< by the step, or by an undo that has restored one of those
-    causal_context beside;      ///< what the step left standing in the entries that it changed
-    causal_context overwritten; ///< what it cancelled in entries that it also wrote
+    causal_context minted;     ///< by the step, or by an undo that has restored one of those
+    causal_context beside;     ///< what the step left standing in the entries that it changed
+    std::set<dot> overwritten; ///< what it cancelled in entries that it also wrote
 
     /// Whether a live dot in an entry that the step has changed came after the step.
     bool is_later(const dot& d) const { return !minted.contains(d) && !beside.contains(d); }
@@ -78,10 +79,16 @@ public:
         return all;
     }
 
-    /// To be called between the last mint() and the first rename().
+    /// To be called between the last mint() and the members below.
     void sort() {
         std::sort(runs_.begin(), runs_.end(),
                   [](const run& a, const run& b) { return a.last_old() < b.last_old(); });
+    }
+    /// The dots that have heirs.
+    causal_context replaced() const {
+        causal_context all;
+        for (const run& each : runs_) all.add(each.old);
+        return all;
     }
     /// Replaces the old dots in a context by their heirs.
     void rename(causal_context& dots) const {
