@@ -36,7 +36,7 @@ BUGS: dict[str, list[Edit]] = {
     "U3_restores_beside_a_later_move": instead(RESTORE_TREE, "!later.winner", "true"),
     "U3_extension_keeps_old_values": unless(STEP, "superseded.push_back(d);"),
     "U4_not_cut_at_live_elements": instead(SEQUENCE, "next_in(live_)", "sequence_place{}"),
-    "U4_not_cut_at_large_steps": unless(SEQUENCE, "large_others_.push_back(other);"),
+    "U4_not_cut_at_large_steps": instead(SEQUENCE, "large->with_body(next_in)", "element"),
     "U4_not_cut_at_other_steps": unless(SEQUENCE, "other_runs_.push_back(first);"),
     "U4_single_letters_ignore_other_steps": instead(
         SEQUENCE, "lies_in_restored(first.in)", "false"
