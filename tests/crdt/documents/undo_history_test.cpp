@@ -243,6 +243,16 @@ TEST_CASE_FIXTURE(editor, "so does a letter, if an earlier step has erased that 
     CHECK(undo() == "aabc");
 }
 
+TEST_CASE_FIXTURE(editor, "a long text returns between two letters that went after it (rule U4)") {
+    const std::string middle(100, 'b');
+    type("ac");
+    state.note.insert(bert, 1, middle);
+    run(steps.record(&page::note, erasing(1, middle.size())));
+    run(steps.record(&page::note, erasing(0, 2)));
+    CHECK(undo() == "ac");
+    CHECK(undo() == "a" + middle + "c");
+}
+
 TEST_CASE_FIXTURE(editor, "an undo returns to what another user wrote amid the step (rule U3)") {
     editor other{{}, {}, bert};
     assigning(7, 1)(state.keys, self);
