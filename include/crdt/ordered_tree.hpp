@@ -31,8 +31,8 @@ struct missing_node : out_of_range {
 } // namespace detail
 
 /// A place between the children of a node, to insert or move a node to. It is a value: it stays
-/// valid while the tree changes, even if its neighbours leave. A node goes after those that have come
-/// into the gap meanwhile, so one gap serves a drag of several nodes.
+/// valid while the tree changes, even if its neighbours leave. A node goes after those that have
+/// come into the gap meanwhile, so one gap serves a drag of several nodes.
 template <class Node>
 class tree_gap {
 public:
@@ -300,8 +300,8 @@ private:
 };
 
 /// merge(state, other) for an ordered tree. Afterwards it calls f(change_kind, node) for each node
-/// that was added, removed, or `updated` to another parent or position. Added and updated nodes come
-/// first, ancestors before their descendants; then removed ones, descendants first. It costs
+/// that was added, removed, or `updated` to another parent or position. Added and updated nodes
+/// come first, ancestors before their descendants; then removed ones, descendants first. It costs
 /// O(log n) for each node that `other` changes, and for each one below those. A single insertion or
 /// move that shows or hides no others costs about as much as it did its writer.
 template <class Node, class F>

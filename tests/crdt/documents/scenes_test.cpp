@@ -34,8 +34,8 @@ struct page {
     bool operator==(const page&) const = default;
 };
 
-/// Each action of A or B is one step of undo. `=` syncs, `!` syncs and clears both histories, and `?`
-/// shows A's page; the end syncs and shows. `-` is the top of the tree.
+/// Each action of A or B is one step of undo. `=` syncs, `!` syncs and clears both histories, and
+/// `?` shows A's page; the end syncs and shows. `-` is the top of the tree.
 struct scene {
     std::string name, script, shown;
 };

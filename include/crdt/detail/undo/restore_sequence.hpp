@@ -57,8 +57,8 @@ public:
     }
 
 private:
-    /// The greatest rank of a restored run: the least that is encoded in one byte. Typing rarely gets
-    /// so low, and such a bunch then counts as restored.
+    /// The greatest rank of a restored run: the least that is encoded in one byte. Typing rarely
+    /// gets so low, and such a bunch then counts as restored.
     static constexpr std::int64_t restored_rank = -64;
 
     /// Searching another step's text once costs less than listing the runs of so many elements.
