@@ -146,7 +146,9 @@ on_platforms() {
 }
 
 test_big_endian() { setup --big-endian && on_platforms s390x; }
-test_portable() { setup --portable && on_platforms 32-bit libc++ arm64 musl windows wasm; }
+test_portable() {
+    setup --portable && on_platforms 32-bit libc++ no-builtins arm64 musl windows wasm
+}
 
 # Nothing relies on a program that scripts/setup does not install.
 test_bare() {

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "detail/builtins.hpp"
+
 #include <cstddef>
 
 namespace joinery::containers {
@@ -8,8 +10,8 @@ namespace joinery::containers {
 /// Prefetches `count` consecutive cache lines.
 inline void prefetch_lines(const void* from, std::size_t count = 1) {
     for (std::size_t line = 0; line < count; ++line)
-        __builtin_prefetch(static_cast<const char*>(from) + 64 * line);
-    __asm__ volatile(""); // GCC considers a function that only prefetches pure, and drops its calls
+        detail::prefetch(static_cast<const char*>(from) + 64 * line);
+    detail::side_effect();
 }
 template <class T>
 void prefetch_object(const T* object) {

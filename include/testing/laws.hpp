@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include "../containers/detail/builtins.hpp"
 #include "../crdt/entries.hpp"
 #include "../crdt/lattice.hpp"
 #include "../wire/hash.hpp"
@@ -117,7 +118,7 @@ bool keeps(const named_law<T>& law, const random_history<T>& history, std::uint6
 
 template <class T>
 std::string type_name() {
-#if defined(__GNUC__)
+#if JOINERY_GNU_BUILTINS
     const std::string_view pretty = __PRETTY_FUNCTION__;
     const auto start = pretty.find("T = ") + 4;
     return std::string(pretty.substr(start, pretty.find_first_of(";]", start) - start));

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../containers/detail/builtins.hpp"
 #include "detail/endian.hpp"
 #include "hash.hpp"
 
@@ -63,7 +64,7 @@ private:
 
         void rounds(int count) {
             auto& [a, b, c, d] = v;
-#ifdef __GNUC__
+#if JOINERY_GNU_BUILTINS
 #pragma GCC unroll 4 // g++ -O2 would keep a loop of two turns
 #endif
             for (; count != 0; --count) {

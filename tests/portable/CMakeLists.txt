@@ -80,6 +80,7 @@ target_link_libraries(golden PRIVATE golden_cases)
 if(core IN_LIST parts)
   test_program(laws crdt/laws/laws_counters_test.cpp crdt/laws/laws_sets_test.cpp
     crdt/laws/laws_registers_test.cpp)
+  test_program(builtins containers/builtins_test.cpp)
   foreach(name 08_two_engines 09_merkle_sets 19_gossiped_checkpoints)
     add_executable(${name} "${root}/examples/${name}.cpp")
     run(${name} ${emulator} $<TARGET_FILE:${name}>)

@@ -20,7 +20,7 @@ if(JOINERY_SLOW_TESTS)
 endif()
 
 # The bugs of `scripts/mutate planted` still fit the headers, the pages' figures their rows, and
-# the links their pages.
+# the links their pages. Extensions of the compiler stand under guards.
 find_package(Python3 3.10 COMPONENTS Interpreter)
 if(Python3_FOUND)
   add_test(NAME style.planted
@@ -29,11 +29,15 @@ if(Python3_FOUND)
     COMMAND "${Python3_EXECUTABLE}" -B "${CMAKE_CURRENT_SOURCE_DIR}/figures_test.py")
   add_test(NAME style.links
     COMMAND "${Python3_EXECUTABLE}" -B "${CMAKE_CURRENT_SOURCE_DIR}/links.py")
-  set_tests_properties(style.planted style.figures style.links PROPERTIES LABELS style)
+  add_test(NAME style.extensions
+    COMMAND "${Python3_EXECUTABLE}" -B "${CMAKE_CURRENT_SOURCE_DIR}/extensions.py")
+  set_tests_properties(style.planted style.figures style.links style.extensions
+    PROPERTIES LABELS style)
 else()
   joinery_skip(style.planted "it needs Python 3.10")
   joinery_skip(style.figures "it needs Python 3.10")
   joinery_skip(style.links "it needs Python 3.10")
+  joinery_skip(style.extensions "it needs Python 3.10")
 endif()
 
 # Only this version: others lay out some lines differently.

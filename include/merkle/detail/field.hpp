@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../containers/detail/builtins.hpp"
+
 #include <array>
 #include <cstddef>
 #include <cstdint>
 
-#if defined(__x86_64__) && defined(__GNUC__)
+#if JOINERY_GNU_BUILTINS && defined(__x86_64__)
 #include <wmmintrin.h>
 #endif
 
@@ -138,7 +140,7 @@ inline const field& table_field() {
     return made;
 }
 
-#if defined(__x86_64__) && defined(__GNUC__)
+#if JOINERY_GNU_BUILTINS && defined(__x86_64__)
 struct carryless {
     [[gnu::target("pclmul,sse2")]] static inline std::uint64_t wide(std::uint32_t a,
                                                                     std::uint32_t b) {

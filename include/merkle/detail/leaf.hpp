@@ -2,6 +2,7 @@
 #pragma once
 
 #include "../../containers/column.hpp"
+#include "../../containers/detail/builtins.hpp"
 #include "../../wire/hash.hpp"
 #include "cell.hpp"
 
@@ -31,11 +32,9 @@ inline std::size_t guess(const leaf& records, std::uint64_t position, unsigned d
     return wire::as_size((part * records.size()) >> 32U);
 }
 
-inline void prefetch([[maybe_unused]] const record* at) {
-#if defined(__GNUC__)
-    __builtin_prefetch(at, 1);
-    __asm__ volatile(""); // g++ removes a loop that only prefetches
-#endif
+inline void prefetch(const record* at) {
+    containers::detail::prefetch_for_write(at);
+    containers::detail::side_effect();
 }
 
 /// An insertion moves all records behind its place.

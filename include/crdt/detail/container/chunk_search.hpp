@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../../containers/detail/builtins.hpp"
 #include "../../../containers/prefetch.hpp"
 #include "chunk_head.hpp"
 #include "chunk_slot.hpp"
@@ -133,7 +134,8 @@ private:
         const std::size_t twig = part_of(in.tree_->firsts.data(), in.tree_->firsts.size(), key);
         if constexpr (group >= Map::twig_room) return {twig, 0, 0};
         const heads& all = in.tree_->twigs[twig].firsts;
-        for (std::size_t i = group; i < all.size(); i += group) __builtin_prefetch(&all[i]);
+        for (std::size_t i = group; i < all.size(); i += group)
+            containers::detail::prefetch(&all[i]);
         const std::size_t groups = (all.size() - 1) / group + 1;
         const std::size_t first = group * part_of(all.data(), groups, key, group);
         prefetch_group(all, first);
@@ -152,7 +154,7 @@ private:
     }
     [[gnu::always_inline]] static void prefetch_group(const auto& all, std::size_t first) {
         for (std::size_t i = 0; i < group; ++i)
-            __builtin_prefetch(&all[(std::min)(first + i, all.size() - 1)]);
+            containers::detail::prefetch(&all[(std::min)(first + i, all.size() - 1)]);
     }
 
     [[gnu::always_inline]] static spot find_among(const slot* first, std::size_t n, place at,

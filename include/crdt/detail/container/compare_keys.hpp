@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../../containers/detail/builtins.hpp"
+
 #include <bit>
 #include <cstddef>
 #include <cstdint>
+#include <cstring>
 #include <string>
 #include <string_view>
 #include <type_traits>
@@ -19,13 +22,11 @@ inline constexpr bool is_text =
 template <class Word>
 [[gnu::always_inline]] inline Word word_at(const char* text) {
     Word word = 0;
-    __builtin_memcpy(&word, text, sizeof word);
+    std::memcpy(&word, text, sizeof word);
     if constexpr (std::endian::native == std::endian::big)
         return word;
-    else if constexpr (sizeof word == 8)
-        return __builtin_bswap64(word);
     else
-        return __builtin_bswap32(word);
+        return containers::detail::byteswap(word);
 }
 
 /// The same for the first eight of n characters; zeros follow the last.

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../../containers/detail/builtins.hpp"
 #include "../../../wire/writer.hpp"
 #include "../../entries.hpp"
 #include "../container/chunk_bits.hpp"
@@ -157,7 +158,7 @@ public:
     /// large sketches. If not, the blocks are valid only if are() holds.
     /// Precondition: their number is a power of two.
     static bool copy_and_test(std::span<const std::byte> bytes, register_block* blocks) {
-#if defined(__GNUC__)
+#if JOINERY_GNU_BUILTINS
         using pair [[gnu::vector_size(16)]] = std::uint64_t;
         pair set = ~pair{}, highest{};
         std::size_t wrong = 0;

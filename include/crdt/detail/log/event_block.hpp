@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../../containers/detail/builtins.hpp"
 #include "../../causal_context.hpp"
 #include "../../entries.hpp"
 #include "../value/element.hpp"
@@ -130,7 +131,7 @@ struct event_block {
     }
     /// put() where that is possible.
     void append(unsigned bit, bool is_removal, stamp_t stamp, T&& payload) {
-        if (records.size() >= records.capacity()) __builtin_unreachable();
+        containers::detail::assume(records.size() < records.capacity());
         // Word by word, from no place in memory: as a block, what was just written word by word
         // comes late.
         records.emplace_back();

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../../containers/detail/builtins.hpp"
 #include "../../../wire/reader.hpp"
 #include "../../../wire/writer.hpp"
 
@@ -24,7 +25,8 @@ public:
 
     bool fits(std::int64_t more) const {
         std::int64_t after = 0;
-        return !overflowed() && !__builtin_add_overflow(total_, more, &after) && after != overflow;
+        return !overflowed() && !containers::detail::add_overflows(total_, more, after) &&
+               after != overflow;
     }
     /// Without its sign; 2^63 if it has overflowed.
     std::uint64_t magnitude() const { return magnitude_of(total_); }

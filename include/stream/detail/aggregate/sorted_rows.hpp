@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../../containers/detail/builtins.hpp"
 #include "keys.hpp"
 #include "row_table.hpp"
 
@@ -30,7 +31,8 @@ template <prefix_key Key>
 sort_prefix prefix_of(const key_dictionary& keys, std::uint32_t id) {
     if constexpr (std::same_as<Key, std::string>) {
         const packed_key start = keys.start_of_key(id);
-        return {__builtin_bswap64(start.low()), __builtin_bswap64(start.high())};
+        return {containers::detail::byteswap(start.low()),
+                containers::detail::byteswap(start.high())};
     } else {
         const auto ordered = []<class Part>(Part part) {
             const std::uint64_t sign = std::signed_integral<Part> ? std::uint64_t{1} << 63U : 0;
