@@ -8,6 +8,7 @@
 #include <cstddef>
 #include <cstdint>
 
+namespace builtins_test {
 namespace {
 
 namespace builtins = joinery::containers::detail;
@@ -51,3 +52,5 @@ TEST_CASE("an enumerator's name is found in the signature of a function") {
                         "joinery::wire::detail::enumerator<app::colour::red>(void)") == "red");
     CHECK(enumerator_in("auto __cdecl enumerator<(enum app::colour)0x1>(void)").empty());
 }
+
+} // namespace builtins_test

@@ -643,12 +643,14 @@ TEST_CASE("with and without carry-less multiplication: the same sums and decodin
         const auto held = static_cast<std::size_t>(chance.below(width + 3));
         std::array<std::uint32_t, 8> left{}, right{};
         std::set<std::uint32_t> ids;
+        std::vector<std::uint32_t> batch;
         for (std::size_t j = 0; j < held; ++j) {
             const auto id = static_cast<std::uint32_t>(chance.next()) | 1U;
             ids.insert(id);
             table.add_powers(&id, 1, left.data(), width);
-            other.add_powers(&id, 1, right.data(), width);
+            batch.push_back(id);
         }
+        other.add_powers(batch.data(), batch.size(), right.data(), width);
         REQUIRE(left == right);
         merkle::detail::sketch_roots by_table, by_other;
         const bool one = merkle::detail::sketch_decoder(table).decode(left.data(), width, by_table);

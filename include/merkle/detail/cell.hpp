@@ -105,39 +105,39 @@ void add_records(cell<Width>& to, const wire::keyed_hasher& hasher,
 /// 64 tug-of-war counters, the ones of each bit of the elements: what they differ by between two
 /// sets tells about the size of the difference, to some 18 %.
 ///
-/// State      counters modulo 2^16, four to a word.
+/// State      counters modulo 2^16, in groups of eight.
 /// Source     Alon, Matias, Szegedy 1996.
 class estimator {
 public:
     static constexpr unsigned counters = 64;
 
-    void add(const element& one) {
-        const std::uint64_t bits = one.leaf.hi;
-        for (unsigned i = 0; i < words_.size(); ++i) {
-            const std::uint64_t lanes = spread((bits >> (4 * i)) & 15U);
-            words_[i] = ((words_[i] & low) + lanes) ^ (words_[i] & ~low);
-        }
-    }
-    void subtract(const element& one) {
-        const std::uint64_t bits = one.leaf.hi;
-        for (unsigned i = 0; i < words_.size(); ++i) {
-            const std::uint64_t lanes = spread((bits >> (4 * i)) & 15U);
-            words_[i] = ((words_[i] | ~low) - lanes) ^ (~words_[i] & ~low);
-        }
-    }
-    std::uint16_t ones(unsigned counter) const {
-        return static_cast<std::uint16_t>(words_[counter / 4] >> (16 * (counter % 4)));
-    }
+    void add(const element& one) { count<1>(one.leaf.hi); }
+    void subtract(const element& one) { count<-1>(one.leaf.hi); }
+    std::uint16_t ones(unsigned counter) const { return groups_[counter / 8][counter % 8]; }
     friend bool operator==(const estimator&, const estimator&) = default;
 
 private:
-    static constexpr std::uint64_t low = 0x7fff7fff7fff7fffU;
+    /// The counters for the bits of one byte. Compilers add two groups with one instruction.
+    using group = std::array<std::uint16_t, 8>;
 
-    static constexpr std::uint64_t spread(std::uint64_t bits) {
-        return (bits | (bits << 15U) | (bits << 30U) | (bits << 45U)) & 0x0001000100010001U;
+    static constexpr std::array<group, 256> bits_of_byte = [] {
+        std::array<group, 256> table{};
+        for (unsigned byte = 0; byte < table.size(); ++byte)
+            for (unsigned bit = 0; bit < 8; ++bit) table[byte][bit] = (byte >> bit) & 1U;
+        return table;
+    }();
+
+    template <int Sign>
+    void count(std::uint64_t bits) {
+        for (group& counts : groups_) {
+            const group ones = bits_of_byte[bits & 0xffU];
+            for (std::size_t i = 0; i < ones.size(); ++i)
+                counts[i] = static_cast<std::uint16_t>(counts[i] + Sign * ones[i]);
+            bits >>= 8U;
+        }
     }
 
-    std::array<std::uint64_t, counters / 4> words_{};
+    std::array<group, counters / 8> groups_{};
 };
 
 } // namespace joinery::merkle::detail

@@ -156,9 +156,41 @@ struct carryless {
     [[gnu::target("pclmul,sse2")]] static std::uint32_t multiply(std::uint32_t a, std::uint32_t b) {
         return k::times(a, b);
     }
+    /// reduce() for the low 64 bits of a register. Only the low 32 bits of the result count.
+    [[gnu::target("pclmul,sse2")]] static inline __m128i reduced(__m128i product) {
+        const __m128i tail = _mm_cvtsi32_si128(0x8d); // x^7 + x^3 + x^2 + 1
+        const __m128i once = _mm_clmulepi64_si128(_mm_srli_epi64(product, 32), tail, 0);
+        const __m128i twice = _mm_clmulepi64_si128(_mm_srli_epi64(once, 32), tail, 0);
+        return _mm_xor_si128(_mm_xor_si128(product, once), twice);
+    }
+    /// Brings a product of up to 96 bits down to 64, modulo the square of the field's polynomial.
+    /// That leaves it the same element of the field, and takes one multiplication instead of two.
+    [[gnu::target("pclmul,sse2")]] static inline __m128i folded(__m128i product) {
+        const __m128i tail = _mm_cvtsi32_si128(0x4051); // x^14 + x^6 + x^4 + 1
+        return _mm_xor_si128(product, _mm_clmulepi64_si128(product, tail, 1));
+    }
+    /// The powers are only folded. Their sums are reduced, once for all of `xs`.
     [[gnu::target("pclmul,sse2")]] static void
     add_powers(const std::uint32_t* xs, std::size_t count, std::uint32_t* sums, std::size_t width) {
-        k::add_powers(xs, count, sums, width);
+        constexpr std::size_t powers = 8;
+        if (width != powers) return k::add_powers(xs, count, sums, width);
+        __m128i wide[powers]{}; // std::array would drop the attributes of __m128i
+        for (std::size_t i = 0; i < count; ++i) {
+            const __m128i x = _mm_cvtsi32_si128(static_cast<int>(xs[i]));
+            const __m128i x2 =
+                _mm_and_si128(reduced(_mm_clmulepi64_si128(x, x, 0)), _mm_cvtsi32_si128(-1));
+            __m128i power = _mm_clmulepi64_si128(x, x2, 0);
+            wide[0] = _mm_xor_si128(wide[0], x);
+            wide[1] = _mm_xor_si128(wide[1], power);
+#pragma GCC unroll 6
+            for (std::size_t n = 2; n < powers; ++n) {
+                power = folded(_mm_clmulepi64_si128(power, x2, 0));
+                wide[n] = _mm_xor_si128(wide[n], power);
+            }
+        }
+#pragma GCC unroll 8
+        for (std::size_t n = 0; n < powers; ++n)
+            sums[n] ^= static_cast<std::uint32_t>(_mm_cvtsi128_si32(reduced(wide[n])));
     }
     [[gnu::target("pclmul,sse2")]] static void combine(std::uint32_t* out, const std::uint32_t* by,
                                                        const field_row* row, std::size_t rows,
