@@ -19,6 +19,7 @@ void run_with_strings(const arguments& given, figures& measured) {
 
 const registration short_keys("strings", run_with_strings);
 const registration long_keys("long-strings", run_with_strings);
+const registration new_keys("new-keys", run_with_strings);
 
 } // namespace
 } // namespace joinery::bench::driver

@@ -29,7 +29,8 @@ public:
           repeats(std::stoull(given.at(4))),
           values_per_key(given[1] == "sets" ? 4 : 1),
           prefix_(given[0] == "long-strings" ? long_prefix : short_prefix),
-          is_set_(given[1] == "or_set") {
+          is_set_(given[1] == "or_set"),
+          adds_keys_(given[0] == "new-keys") {
         require(writers >= 2 && keys() >= writers, "it takes two writers, and a key for each");
     }
 
@@ -54,9 +55,10 @@ public:
     }
 
     /// A map's change writes to an old key. A set's adds a new element or removes an old one.
+    /// In the variant new-keys, each adds a key.
     operation<Key> change(std::uint64_t number) const {
         const std::uint64_t fresh = entries + number;
-        if (is_set_ && number % 2 == 0) return write(fresh, fresh);
+        if (adds_keys_ || (is_set_ && number % 2 == 0)) return write(fresh, fresh);
         operation<Key> to_old_key = write(number * 1'000'003 % keys(), fresh);
         to_old_key.removes = is_set_;
         return to_old_key;
@@ -74,6 +76,7 @@ private:
 
     const char* prefix_;
     bool is_set_;
+    bool adds_keys_;
 };
 
 } // namespace joinery::bench::driver

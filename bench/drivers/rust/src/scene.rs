@@ -20,6 +20,7 @@ pub struct Scene {
     pub repeats: u64,
     prefix: &'static str,
     is_set: bool,
+    adds_keys: bool,
     values_per_key: u64,
 }
 
@@ -37,6 +38,7 @@ impl Scene {
                 SHORT_PREFIX
             },
             is_set: arguments[1] == "or_set",
+            adds_keys: arguments[0] == "new-keys",
             values_per_key: if arguments[1] == "sets" { 4 } else { 1 },
         }
     }
@@ -64,9 +66,10 @@ impl Scene {
     }
 
     /// A map's change writes to an old key. A set's adds a new element or removes an old one.
+    /// In the variant new-keys, each adds a key.
     pub fn change<K: Key>(&self, number: u64) -> Operation<K> {
         let fresh = self.entries + number;
-        if self.is_set && number.is_multiple_of(2) {
+        if self.adds_keys || (self.is_set && number.is_multiple_of(2)) {
             return self.write(fresh, fresh);
         }
         Operation {

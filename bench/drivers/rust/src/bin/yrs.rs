@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //! The crate yrs. A set is a map to `true`, and a map of sets is a map of such maps.
+//! The map stands in for registers too, and a counter is a map from each writer to its count.
+use std::sync::Arc;
 use workloads::collection::{run, Replica};
 use workloads::data::{digest, sum};
 use workloads::scene::Operation;
@@ -11,10 +13,16 @@ use yrs::{
 const SET: u8 = 0;
 const LWW_MAP: u8 = 1;
 const SETS: u8 = 2;
+const COUNTER: u8 = 3;
 
 struct Collection<const TYPE: u8> {
     doc: Doc,
     map: MapRef,
+    writer: Arc<str>,
+}
+
+fn count_of(value: Out) -> u32 {
+    value.cast().unwrap()
 }
 
 impl<const TYPE: u8> Collection<TYPE> {
@@ -24,6 +32,10 @@ impl<const TYPE: u8> Collection<TYPE> {
             SET if operation.removes => drop(self.map.remove(transaction, key)),
             SET => drop(self.map.insert(transaction, key, true)),
             LWW_MAP => drop(self.map.insert(transaction, key, value)),
+            COUNTER => {
+                let count = self.map.get(transaction, &self.writer).map_or(0, count_of);
+                self.map.insert(transaction, self.writer.clone(), count + 1);
+            }
             _ => {
                 let set = match self.map.get(transaction, key) {
                     Some(Out::YMap(set)) => set,
@@ -41,7 +53,8 @@ impl<const TYPE: u8> Replica for Collection<TYPE> {
     fn new(writer: u64) -> Self {
         let doc = Doc::with_client_id(writer);
         let map = doc.get_or_insert_map("m");
-        Collection { doc, map }
+        let writer = writer.to_string().into();
+        Collection { doc, map, writer }
     }
     fn fill(&mut self, operations: &[Operation<String>]) {
         let mut transaction = self.doc.transact_mut();
@@ -76,13 +89,14 @@ impl<const TYPE: u8> Replica for Collection<TYPE> {
         loaded
     }
     fn contains(&self, key: &String) -> bool {
-        self.map.contains_key(&self.doc.transact(), key)
+        TYPE == COUNTER || self.map.contains_key(&self.doc.transact(), key)
     }
     fn digest(&self) -> u64 {
         let transaction = self.doc.transact();
         sum(self.map.iter(&transaction).map(|(key, value)| {
             let key = key.as_bytes();
             match value {
+                count if TYPE == COUNTER => digest(b"", "").wrapping_mul(count_of(count).into()),
                 Out::Any(Any::String(text)) => digest(key, &text),
                 Out::YMap(set) => sum(set.keys(&transaction).map(|element| digest(key, element))),
                 _ => digest(key, ""),
@@ -95,8 +109,9 @@ fn main() {
     let arguments = workloads::arguments();
     match arguments[1].as_str() {
         "or_set" => run::<Collection<SET>>(&arguments),
-        "lww_map" => run::<Collection<LWW_MAP>>(&arguments),
+        "lww_map" | "registers" => run::<Collection<LWW_MAP>>(&arguments),
         "sets" => run::<Collection<SETS>>(&arguments),
+        "g_counter" => run::<Collection<COUNTER>>(&arguments),
         other => panic!("yrs has no {other}"),
     }
 }
