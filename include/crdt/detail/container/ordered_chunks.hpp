@@ -212,7 +212,7 @@ public:
     }
 
     friend bool operator==(const ordered_chunks& a, const ordered_chunks& b) {
-        return a.size() == b.size() && std::equal(a.begin(), a.end(), b.begin());
+        return a.size() == b.size() && (a.empty() || std::equal(a.begin(), a.end(), b.begin()));
     }
 
 private:
