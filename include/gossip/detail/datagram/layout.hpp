@@ -52,6 +52,8 @@ struct putter {
     putter part(const T& value) {
         if constexpr (std::is_same_v<T, std::uint64_t>)
             w.fixed64(value);
+        else if constexpr (std::is_same_v<T, std::uint32_t>)
+            w.fixed32(value);
         else if constexpr (std::is_scalar_v<T>)
             for (std::size_t i = 0; i < sizeof value; ++i)
                 w.u8(static_cast<std::uint8_t>(static_cast<std::uint64_t>(value) >> 8 * i));
@@ -85,6 +87,8 @@ struct getter {
     getter part(T& value) {
         if constexpr (std::is_same_v<T, std::uint64_t>) {
             value = r.fixed64();
+        } else if constexpr (std::is_same_v<T, std::uint32_t>) {
+            value = r.fixed32();
         } else if constexpr (std::is_scalar_v<T>) {
             std::uint64_t all = 0;
             for (std::size_t i = 0; i < sizeof value; ++i) all |= std::uint64_t{r.u8()} << 8 * i;
