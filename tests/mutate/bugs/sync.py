@@ -5,7 +5,7 @@ from subject import Edit, UnitTests, before, instead, unless
 
 LEASE = "../../../crdt/replica_id"
 CUT = "cancelled_ = pages_of(port, *port.cancelled_among(*port.context()->without(*server_dots_)));"
-ABSORB = "const_cast<sync_port&>(port).merge(*server_dots_->without(*port.context()));"
+ABSORB = "const_cast<sync_port&>(port).merge(server_dots_->without(*port.context()));"
 
 BUGS: dict[str, list[Edit]] = {
     "Y2_download_without_cancellations": unless("client", "body.dots = std::move(held);"),

@@ -38,6 +38,17 @@ auto& visible_part(State& state) {
         return state;
 }
 
+/// What a merge is going to do to the entries of an indexed_state.
+struct merge_forecast {
+    struct change {
+        merkle::keyed_index* index;
+        crdt::entry_id id;
+        wire::digest old, now;
+    };
+    containers::column<change> changes = {};
+    wire::digest root = {}; ///< of the state when it was made
+};
+
 /// A state with the index of its entries.
 ///
 /// State      the state; an index a field, unless stale; the context digest, unless it has changed.
@@ -78,15 +89,23 @@ public:
         std::uint64_t changed = 0; ///< entries, if the index was at hand
     };
 
+    /// What merging the delta would change, in O(|δ| log n).
+    merge_forecast foresee(const State& delta) const {
+        merge_forecast made{.root = indexes_.root()};
+        list_changes(delta, made.changes, false);
+        return made;
+    }
+
     /// `bytes` are the nested form of the delta, if that is at hand. `spent` is the delta too, if
-    /// the caller only destroys it afterwards: then its entries may be moved.
+    /// the caller only destroys it afterwards: then its entries may be moved. `foreseen` is of a
+    /// delta that has the same effect.
     merged merge(const State& delta, crdt::report& found, bytes_view bytes = {},
-                 State* spent = nullptr) {
+                 State* spent = nullptr, const merge_forecast* foreseen = nullptr) {
         const bool may_move = watches.empty() && !received.needs_delta(bytes);
         auto news = begin_change(delta, state_);
         received.begin();
         auto watched = watches.begin_change();
-        const merged made = join(delta, found, may_move ? spent : nullptr);
+        const merged made = join(delta, found, may_move ? spent : nullptr, foreseen);
         if (made.grew) watched.commit(detail::visible_part(delta));
         watched.dismiss();
         received.end(made.grew, delta, bytes);
@@ -281,13 +300,25 @@ private:
 
     using entry_visitor = function_ref<void(merkle::keyed_index&, std::uint32_t, crdt::entry_id,
                                             const wire::digest&)>;
-    struct change {
-        merkle::keyed_index* index;
-        crdt::entry_id id;
-        wire::digest old, now;
-    };
+    using change = merge_forecast::change;
 
-    merged join(const State& delta, crdt::report& found, State* spent) {
+    void list_changes(const State& delta, containers::column<change>& into, bool locates) const {
+        const auto note = [&](merkle::keyed_index& index, std::uint32_t, crdt::entry_id id,
+                              const wire::digest& old, const wire::digest& now) {
+            into.push_back({&index, id, old, now});
+            if (locates) indexes_.locate(id, old.zero());
+        };
+        crdt::changes(state_, delta, indexes_.visitor(note), path_);
+    }
+    /// Whether it still holds, and the locator has the keys of all its entries.
+    bool can_follow(const merge_forecast& foreseen) const {
+        const auto is_new = [](const change& each) { return each.old.zero(); };
+        return indexes_.is_current() && foreseen.root == indexes_.root() &&
+               std::none_of(foreseen.changes.begin(), foreseen.changes.end(), is_new);
+    }
+
+    merged join(const State& delta, crdt::report& found, State* spent,
+                const merge_forecast* foreseen) {
         merged made;
         if (stale_) {
             made.grew = crdt::merge(state_, delta, found);
@@ -296,12 +327,10 @@ private:
         }
         changes_.clear();
         indexes_.suspend_if_due();
-        const auto note = [&](merkle::keyed_index& index, std::uint32_t, crdt::entry_id id,
-                              const wire::digest& old, const wire::digest& now) {
-            changes_.push_back({&index, id, old, now});
-            indexes_.locate(id, old.zero());
-        };
-        crdt::changes(std::as_const(state_), delta, indexes_.visitor(note), path_);
+        if (foreseen != nullptr && can_follow(*foreseen))
+            changes_.append(foreseen->changes.begin(), foreseen->changes.end());
+        else
+            list_changes(delta, changes_, true);
         stale_ = true; // until the index has followed
         for (const auto& each : changes_)
             if (!each.old.zero() || !indexes_.is_suspended()) each.index->prefetch(each.id);

@@ -15,25 +15,45 @@ namespace joinery::gossip::detail {
 /// Refuses writes after which other clients could not sync the document.
 ///
 /// State      the bytes of the context when it was last measured, plus what peers have sent since.
-/// Cost       it copies, encodes and decodes the entries that a write changes. The context is
-///            measured only for the first write, and when it may have reached its limit.
+/// Cost       it copies, encodes and decodes the entries that a write changes, unless a short delta
+///            replaces them whole. The context is measured only for the first write, and when it
+///            may have reached its limit.
 class sync_admission {
 public:
-    /// What is new in a delta; null if nothing is. Throws sync_refusal.
-    sync_part::pointer admit(const sync_port& port, const sync_part& delta) {
-        const std::vector<crdt::entry_id> ids =
-            checked_ids(port, delta, port.sizes(), sync_direction::upload);
-        sync_part::pointer news = port.news_in(delta);
+    /// What is new in a delta that came in so many bytes; null if nothing is. Throws sync_refusal.
+    sync_part::pointer admit(const sync_port& port, const sync_part& delta, std::size_t bytes) {
+        sync_part::pointer news;
+        if (is_far_below_limits(port.options(), bytes)) news = port.news_if_replacing(delta);
+        if (!news) news = checked_news(port, delta);
         if (news->is_bottom()) return nullptr;
-        std::size_t steps = 0;
-        const sync_part::pointer merged = port.entries(ids, steps);
-        merged->merge(*news);
-        check_entries(port, *merged, ids);
-        check_context(port, *news->dots());
+        if (news->may_have_dots()) check_context(port, *news->dots());
         return news;
     }
 
 private:
+    /// Whether no key, range of dots or entry of a delta of so many bytes can be too large.
+    static bool is_far_below_limits(const sync_options& options, std::size_t bytes) {
+        if (bytes > sync_sizes::max_piece / 2) return false;
+        // Cut out on its own, an entry can take more than it did in the delta.
+        const std::size_t most_bytes = 64 * bytes;
+        const std::size_t most_memory = 1024 * most_bytes;
+        const wire::limits& limits = options.limits;
+        return most_bytes <= (std::min)({options.max_entry, limits.max_bytes, limits.max_items}) &&
+               most_memory <= limits.max_memory;
+    }
+
+    static sync_part::pointer checked_news(const sync_port& port, const sync_part& delta) {
+        const std::vector<crdt::entry_id> ids =
+            checked_ids(port, delta, port.sizes(), sync_direction::upload);
+        sync_part::pointer news = port.news_in(delta);
+        if (news->is_bottom()) return news;
+        std::size_t steps = 0;
+        const sync_part::pointer merged = port.entries(ids, steps);
+        merged->merge(*news);
+        check_entries(port, *merged, ids);
+        return news;
+    }
+
     // Concurrent values add up, so it is the merged entry that counts.
     static void check_entries(const sync_port& port, const sync_part& from, id_span ids) {
         if (ids.empty() || fits_as_one_entry(port, from)) return;

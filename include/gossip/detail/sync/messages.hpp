@@ -186,12 +186,16 @@ std::vector<std::byte> encode_sync_message(const Message& message) {
     return w.take();
 }
 
-/// After a failure, `version` is still that of an undamaged message.
+/// After a failure, `version` is still that of the message. Precondition: it has its checksum.
+template <class Message>
+bool decode_undamaged(bytes_view bytes, Message& into) {
+    return decode_body(bytes.first(bytes.size() - 4), {.max_bytes = bytes.size()}, into) &&
+           into.version == sync_version;
+}
+
 template <class Message>
 bool decode_sync_message(bytes_view bytes, Message& into) {
-    return has_sync_checksum<Message>(bytes) &&
-           decode_body(bytes.first(bytes.size() - 4), {.max_bytes = bytes.size()}, into) &&
-           into.version == sync_version;
+    return has_sync_checksum<Message>(bytes) && decode_undamaged(bytes, into);
 }
 
 } // namespace joinery::gossip::detail

@@ -31,6 +31,7 @@ public:
     virtual ~sync_part() = default;
 
     virtual bool is_bottom() const = 0;
+    virtual bool may_have_dots() const = 0;
     virtual std::size_t bytes() const = 0;
     virtual sync_blob encode() const = 0;
     virtual void merge(const sync_part& other) = 0;
@@ -71,7 +72,10 @@ public:
     virtual part held(id_span ids) const = 0;
     virtual part cancelled_among(const sync_part& dots) const = 0;
     virtual part news_in(const sync_part& delta) const = 0;
-    virtual void merge(const sync_part& delta) = 0;
+    /// The same if a merge would change each entry of the delta into just what the delta has of it,
+    /// and the delta keeps to max_nesting; else null. Quadratic in the number of its entries.
+    virtual part news_if_replacing(const sync_part& delta) const = 0;
+    virtual void merge(part delta) = 0;
 
     sync_sizes sizes() const {
         return sync_sizes{}.common_with({options().max_message, options().max_entry});

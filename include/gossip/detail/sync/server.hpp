@@ -28,7 +28,7 @@ public:
         if (news && !accept(*news))
             reply.outcome = sync_outcome::rejected;
         else if (news)
-            failure = sync_guarded([&] { port.merge(*news); });
+            failure = sync_guarded([&] { port.merge(std::move(news)); });
         if (failure != sync_outcome::ok) {
             reply.outcome = failure;
             reply.step = sync_step::none;
@@ -64,7 +64,8 @@ private:
     sync_part::pointer serve(const sync_port& port, bytes_view bytes, sync_reply& reply) {
         if (bytes.size() > port.sizes().longest_message())
             throw sync_refusal{sync_outcome::message_too_large};
-        if (has_sync_checksum<sync_request>(bytes)) reply.request = wire::content_hash64(bytes);
+        if (!has_sync_checksum<sync_request>(bytes)) throw sync_refusal{sync_outcome::malformed};
+        reply.request = wire::content_hash64(bytes);
         const sync_request request = checked_request(bytes, port.identity());
         const call current{port, request, bytes.size(), port.sizes().common_with(request.sizes),
                            reply};
@@ -80,7 +81,7 @@ private:
 
     static sync_request checked_request(bytes_view bytes, const sync_identity& local) {
         sync_request request;
-        const bool is_valid = decode_sync_message(bytes, request);
+        const bool is_valid = decode_undamaged(bytes, request);
         if (request.version != sync_version) throw sync_refusal{sync_outcome::other_version};
         if (!is_valid) throw sync_refusal{sync_outcome::malformed};
         if (!local.has_state_of(request.identity)) throw sync_refusal{sync_outcome::other_state};
@@ -161,6 +162,7 @@ private:
     // Answers no id if the first entry or the cancellations are too large.
     static void fetch(const call& current) {
         const auto& asked = current.request.exchange;
+        if (asked.ids.empty() && asked.dots.empty()) return;
         const sync_sizes& sizes = current.sizes;
         auto& result = current.reply.exchange;
         result.cancelled = current.port.cancelled_among(*current.decode_dots(asked.dots))->encode();
@@ -189,10 +191,13 @@ private:
     sync_part::pointer admit(const call& current) {
         const auto& sent = current.request.exchange;
         const sync_part::pointer delta = current.decode_entries(sent.delta);
-        const sync_part::pointer cancelled = current.decode_dots(sent.cancelled);
-        if (current.reply.outcome == sync_outcome::ok) delta->merge(*cancelled->dots());
+        if (!sent.cancelled.empty()) {
+            const sync_part::pointer cancelled = current.decode_dots(sent.cancelled);
+            if (current.reply.outcome == sync_outcome::ok) delta->merge(*cancelled->dots());
+        }
+        const std::size_t bytes = sent.delta.size() + sent.cancelled.size();
         sync_part::pointer news;
-        current.note(sync_guarded([&] { news = admission_.admit(current.port, *delta); }));
+        current.note(sync_guarded([&] { news = admission_.admit(current.port, *delta, bytes); }));
         return news;
     }
 

@@ -5,10 +5,13 @@
 #include "../state/delta_reader.hpp"
 #include "../state/indexed_state.hpp"
 #include "port.hpp"
+#include "written_fields.hpp"
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <exception>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -23,20 +26,34 @@ public:
     static pointer make(State&& value, crdt::entry_id path) {
         return pointer(new typed_sync_part(std::move(value), path));
     }
+    static pointer difference(const State& value, const State& known, crdt::entry_id path) {
+        pointer part = make_bottom(path);
+        detail::assign_difference(value_of(*part), value, known);
+        return part;
+    }
+    static pointer make_bottom(crdt::entry_id path) { return pointer(new typed_sync_part(path)); }
+    static State& value_of(sync_part& part) { return static_cast<typed_sync_part&>(part).value_; }
     static const State& value_of(const sync_part& part) {
         return static_cast<const typed_sync_part&>(part).value_;
     }
 
-    bool is_bottom() const override { return value_ == State{}; }
+    std::optional<merge_forecast> foreseen; ///< of news, if it is at hand
+
+    bool is_bottom() const override { return detail::is_unwritten(value_); }
+    bool may_have_dots() const override { return detail::may_have_dots(value_); }
     std::size_t bytes() const override { return wire::encoded_size(value_); }
     sync_blob encode() const override {
         return is_bottom() ? sync_blob{} : sync_blob{wire::encode_nested(value_)};
     }
     void merge(const sync_part& other) override { crdt::merge(value_, value_of(other)); }
     pointer without(const sync_part& known) const override {
-        return make(crdt::difference(value_, value_of(known)), path_);
+        return difference(value_, value_of(known), path_);
     }
-    pointer dots() const override { return make(crdt::context(value_), path_); }
+    pointer dots() const override {
+        pointer part = make_bottom(path_);
+        detail::assign_context(value_of(*part), value_);
+        return part;
+    }
     pointer entries(id_span ids) const override {
         return make(crdt::fragment(value_, crdt::id_set({ids.begin(), ids.end()}), path_), path_);
     }
@@ -65,10 +82,27 @@ private:
         }
     };
 
+    explicit typed_sync_part(crdt::entry_id path) : path_(path) {}
     typed_sync_part(State&& value, crdt::entry_id path) : value_(std::move(value)), path_(path) {}
 
-    State value_;
+    State value_{};
     crdt::entry_id path_;
+};
+
+/// A visitor of entries that tells whether a merge is going to give each of them just that version.
+struct forecast_check {
+    const merge_forecast& foreseen;
+    crdt::detail::key_trail keys;
+    bool has_all = true;
+
+    crdt::detail::key_trail* trail() { return &keys; }
+    void operator()(crdt::entry_id id, const wire::digest& version) {
+        const auto gives_it = [&](const merge_forecast::change& each) {
+            return each.id == id && each.now == version;
+        };
+        has_all =
+            has_all && std::any_of(foreseen.changes.begin(), foreseen.changes.end(), gives_it);
+    }
 };
 
 struct accept_all {
@@ -114,7 +148,7 @@ public:
         return local.index(field);
     }
 
-    part bottom() const override { return wrap(State{}); }
+    part bottom() const override { return typed::make_bottom(local.path()); }
     part context() const override { return wrap(crdt::context(local.state())); }
     part context_of(std::uint32_t field) const override { return wrap(local.context_of(field)); }
     part entries(id_span ids, std::size_t& steps) const override {
@@ -130,12 +164,24 @@ public:
         if (dots.is_bottom()) return bottom();
         return wrap(detail::cancellations_among(local.state(), typed::value_of(dots)));
     }
-    part news_in(const sync_part& delta) const override {
-        return wrap(crdt::difference(typed::value_of(delta), local.state()));
+    part news_if_replacing(const sync_part& delta) const override {
+        merge_forecast foreseen = local.foresee(typed::value_of(delta));
+        std::uint32_t nesting = 0;
+        forecast_check check{foreseen, {.nesting = &nesting}};
+        crdt::for_each_entry(typed::value_of(delta), check, local.path());
+        if (!check.has_all || nesting > options_.max_nesting) return nullptr;
+        part news = news_in(delta);
+        static_cast<typed&>(*news).foreseen = std::move(foreseen);
+        return news;
     }
-    void merge(const sync_part& delta) override {
+    part news_in(const sync_part& delta) const override {
+        return typed::difference(typed::value_of(delta), local.state(), local.path());
+    }
+    void merge(part delta) override {
         crdt::report found;
-        local.merge(typed::value_of(delta), found);
+        State& spent = typed::value_of(*delta);
+        const auto& foreseen = static_cast<const typed&>(*delta).foreseen;
+        local.merge(spent, found, {}, &spent, foreseen ? &*foreseen : nullptr);
     }
 
 private:
@@ -155,15 +201,15 @@ private:
 
     decoded read(bytes_view bytes, const wire::limits& limits) const override {
         using result = typename delta_reader<State>::outcome;
-        State value{};
+        part known = bottom();
         std::uint64_t skipped = 0;
         delta_reader<State> reader;
         reader.charges_shared_keys = true;
         const auto no_report = [](const std::string&) {};
-        const result outcome = reader.read(bytes, limits, value, skipped, no_report);
+        const result outcome =
+            reader.read(bytes, limits, typed::value_of(*known), skipped, no_report);
         if (reader.has_exceeded_limits()) return {bottom(), sync_outcome::entry_too_large};
         if (outcome == result::malformed) return {bottom(), sync_outcome::malformed};
-        part known = wrap(std::move(value));
         if (outcome == result::in_part) return {std::move(known), sync_outcome::unknown_values};
         return {std::move(known), skipped == 0 ? sync_outcome::ok : sync_outcome::unknown_fields};
     }

@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../../crdt/entries.hpp"
+
+// A live delta has written one field of many. These do next to nothing for the others.
+namespace joinery::gossip::detail {
+
+template <class S>
+bool is_unwritten(const S& value) {
+    static const S bottom{};
+    return value == bottom;
+}
+
+/// into = crdt::difference(value, known). Precondition: `into` is bottom.
+template <class S>
+void assign_difference(S& into, const S& value, const S& known) {
+    if constexpr (wire::reflected<S>) {
+        wire::for_each_field<S>([&]<class Field>(Field) {
+            detail::assign_difference(Field::get(into), Field::get(value), Field::get(known));
+        });
+    } else if (!detail::is_unwritten(value)) {
+        into = crdt::difference(value, known);
+    }
+}
+
+/// If not, crdt::context(value) is bottom.
+template <class S>
+bool may_have_dots(const S& value) {
+    bool any = false;
+    if constexpr (wire::reflected<S>) {
+        wire::for_each_field<S>(
+            [&]<class Field>(Field) { any = any || detail::may_have_dots(Field::get(value)); });
+    } else if constexpr (requires { value.context_part(); }) {
+        any = !detail::is_unwritten(value);
+    }
+    return any;
+}
+
+/// into = crdt::context(value). Precondition: `into` is bottom.
+template <class S>
+void assign_context(S& into, const S& value) {
+    if constexpr (wire::reflected<S>) {
+        wire::for_each_field<S>([&]<class Field>(Field) {
+            detail::assign_context(Field::get(into), Field::get(value));
+        });
+    } else if (detail::may_have_dots(value)) {
+        into = crdt::context(value);
+    }
+}
+
+} // namespace joinery::gossip::detail
