@@ -118,6 +118,8 @@ public:
 
 private:
     friend detail::store_shortcuts;
+    template <class>
+    friend struct wire::detail::brief_form;
 
     detail::steady<std::map<dot, P>> payloads_;
 };
@@ -287,6 +289,8 @@ public:
 private:
     friend detail::differing_dots;
     friend detail::store_shortcuts;
+    template <class>
+    friend struct wire::detail::brief_form;
 
     using node = detail::map_entry<K, S>;
     /// Behind pointers, so that an entry keeps its place; looking for a key, few of them are met.

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "detail/brief/counters.hpp"
 #include "detail/counter/int128.hpp"
 #include "detail/counter/replica_counts.hpp"
 #include "error.hpp"

@@ -4,6 +4,7 @@
 #include "../containers/prefetch.hpp"
 #include "detail/compiler.hpp"
 
+#include "detail/brief/maps.hpp"
 #include "detail/container/map_codec.hpp"
 #include "detail/container/map_walks.hpp"
 #include "detail/container/ordered_chunks.hpp"
@@ -403,6 +404,8 @@ public:
 
 private:
     friend struct detail::map_access;
+    template <class>
+    friend struct wire::detail::brief_form;
 
     using values = detail::ordered_chunks<K, L>;
     using key_and_value = detail::map_entry<K, L>;

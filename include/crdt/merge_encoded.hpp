@@ -17,8 +17,7 @@ template <class L>
 std::optional<bool> merge_encoded(L& live, std::span<const std::byte> bytes,
                                   const wire::limits& allowed, wire::error& why,
                                   report* found = nullptr) {
-    wire::reader r(bytes, allowed, wire::unknown_fields::refuse);
-    const auto theirs = wire::detail::decode_frame<L>(r, why);
+    const auto theirs = wire::try_decode<L>(bytes, allowed, why);
     if (!theirs) return std::nullopt;
     return detail::merge_fn{}(live, *theirs, found);
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "detail/brief/causal.hpp"
 #include "detail/causal/causal.hpp"
 #include "detail/set/element_store.hpp"
 #include "detail/value/checked.hpp"

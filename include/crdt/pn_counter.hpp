@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "detail/brief/counters.hpp"
 #include "detail/counter/replica_counts.hpp"
 #include "detail/counter/signed_int128.hpp"
 #include "error.hpp"
@@ -28,15 +29,13 @@ public:
     /// Throws negative_amount or counter_exhausted with the state unchanged.
     template <std::integral Amount = std::uint64_t>
     pn_counter increment(replica_id self, Amount amount = 1) {
-        const auto after = detail::raised_by(slots_.get(self).up, amount);
-        return amount == 0 ? pn_counter{} : raise(self, {after, 0});
+        return raise_sum(self, &detail::count_pair::up, amount);
     }
 
     /// Takes `amount` away at `self` and returns the delta; as increment otherwise.
     template <std::integral Amount = std::uint64_t>
     pn_counter decrement(replica_id self, Amount amount = 1) {
-        const auto after = detail::raised_by(slots_.get(self).down, amount);
-        return amount == 0 ? pn_counter{} : raise(self, {0, after});
+        return raise_sum(self, &detail::count_pair::down, amount);
     }
 
     int128 value() const {
@@ -63,6 +62,24 @@ public:
 
     pn_counter() = default;
     friend bool operator==(const pn_counter&, const pn_counter&) = default;
+
+private:
+    /// Raises one of the two sums of `self`.
+    template <class Amount>
+    pn_counter raise_sum(replica_id self, std::uint64_t detail::count_pair::*sum, Amount amount) {
+        std::size_t place = 0;
+        detail::count_pair* const mine = slots_.slot_of(self, place);
+        detail::count_pair after;
+        after.*sum = detail::raised_by(mine != nullptr ? mine->*sum : 0, amount);
+        pn_counter delta;
+        if (amount == 0) return delta;
+        delta.slots_.set_first(self, after);
+        if (mine != nullptr)
+            mine->*sum = after.*sum;
+        else
+            slots_.insert(place, self, after);
+        return delta;
+    }
 };
 
 } // namespace joinery::crdt

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "detail/brief/counters.hpp"
 #include "detail/counter/replica_counts.hpp"
 #include "error.hpp"
 
@@ -23,11 +24,15 @@ public:
 
     /// Records the next event of `self` and returns the delta. Throws counter_exhausted.
     version_vector increment(replica_id self) {
-        const auto before = counts_.get(self);
-        if (before == max_count) throw counter_exhausted();
+        std::size_t place = 0;
+        std::uint64_t* const mine = counts_.slot_of(self, place);
+        const std::uint64_t after = detail::raised_by(mine != nullptr ? *mine : 0, 1);
         version_vector delta;
-        delta.counts_.raise(self, before + 1);
-        counts_.raise(self, before + 1);
+        delta.counts_.set_first(self, after);
+        if (mine != nullptr)
+            *mine = after;
+        else
+            counts_.insert(place, self, after);
         return delta;
     }
 
@@ -94,6 +99,9 @@ public:
     friend bool operator==(const version_vector&, const version_vector&) = default;
 
 private:
+    template <class>
+    friend struct wire::detail::brief_form;
+
     explicit version_vector(detail::replica_counts counts) : counts_(std::move(counts)) {}
 
     detail::replica_counts counts_;

@@ -14,9 +14,11 @@
 #include <optional>
 #include <span>
 #include <stdexcept>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
+#include "detail/brief.hpp"
 #include "detail/get.hpp"
 #include "detail/put.hpp"
 #include "error.hpp"
@@ -90,11 +92,56 @@ std::optional<T> decode_frame(reader& r, error& why) noexcept {
     });
 }
 
+/// The bytes of encode() if they are brief, see brief.hpp.
+template <has_brief_form T>
+bool write_brief_frame(brief_writer& out, const T& value) {
+    constexpr std::uint32_t id = type_id<T>();
+    out.u8('J');
+    out.u8('N');
+    out.u8(format_version);
+    out.fixed(id);
+    return write_brief(out, value);
+}
+
+/// The functions that decode are noexcept.
+template <class T>
+concept decodes_brief =
+    has_brief_form<T> && std::is_nothrow_default_constructible_v<T> &&
+    std::is_nothrow_move_constructible_v<T> && std::is_nothrow_move_assignable_v<T>;
+
+/// The value of framed bytes if they are brief.
+template <has_brief_form T>
+std::optional<T> read_brief_frame(std::span<const std::byte> bytes) {
+    constexpr std::uint32_t id = type_id<T>();
+    brief_reader in(bytes);
+    in.expect('J');
+    in.expect('N');
+    in.expect(format_version);
+    std::optional<T> value(std::in_place);
+    if (!in.skip(id) || !read_brief(in, *value)) value.reset();
+    return value;
+}
+
+/// decode_nested() if the bytes are brief. A value that is new saves a move.
+template <has_brief_form T>
+bool replace_by_brief(std::span<const std::byte> bytes, T& value) {
+    if (native<T> && brief_form<T>::is_new(value)) {
+        if (read_brief(brief_reader(bytes), value)) return true;
+        value = T{};
+    } else if (T read{}; read_brief(brief_reader(bytes), read)) {
+        value = std::move(read);
+        return true;
+    }
+    return false;
+}
+
 } // namespace detail
 
 /// The framed bytes of a top-level value: 'J' 'N', version, type id, value.
 template <class T>
 std::vector<std::byte> encode(const T& value) {
+    if constexpr (detail::has_brief_form<T>)
+        if (detail::brief_writer out; detail::write_brief_frame(out, value)) return out.copy();
     writer w;
     detail::put_frame(w, value);
     return w.take();
@@ -112,6 +159,12 @@ std::vector<std::byte> encode_as(const T& value, std::uint8_t version) {
 template <class T>
 std::optional<T> try_decode(std::span<const std::byte> bytes, const limits& allowed,
                             error& why) noexcept {
+    if constexpr (detail::decodes_brief<T>)
+        if (detail::is_brief(bytes.size(), allowed))
+            if (auto value = detail::read_brief_frame<T>(bytes)) {
+                why = {};
+                return value;
+            }
     reader r(bytes, allowed, unknown_fields::refuse);
     return detail::decode_frame<T>(r, why);
 }
@@ -139,6 +192,8 @@ T decode(std::span<const std::byte> bytes, const limits& allowed = {}) {
 /// The number of bytes of the nested form, without writing them.
 template <class T>
 std::size_t encoded_size(const T& value) {
+    if constexpr (detail::has_brief_form<T>)
+        if (detail::brief_writer out; detail::write_brief(out, value)) return out.size();
     writer w = writer::counting();
     put(w, value);
     return w.size();
@@ -147,6 +202,8 @@ std::size_t encoded_size(const T& value) {
 /// The nested form: no frame.
 template <class T>
 std::vector<std::byte> encode_nested(const T& value) {
+    if constexpr (detail::has_brief_form<T>)
+        if (detail::brief_writer out; detail::write_brief(out, value)) return out.copy();
     writer w;
     put(w, value);
     return w.take();
@@ -156,6 +213,9 @@ std::vector<std::byte> encode_nested(const T& value) {
 template <class T>
 bool decode_nested(std::span<const std::byte> bytes, T& value, const limits& allowed = {},
                    unknown_fields unknown = unknown_fields::refuse) noexcept {
+    if constexpr (detail::decodes_brief<T>)
+        if (detail::is_brief(bytes.size(), allowed) && detail::replace_by_brief(bytes, value))
+            return true;
     reader r(bytes, allowed, unknown);
     try {
         T read{};

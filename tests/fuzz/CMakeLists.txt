@@ -101,6 +101,7 @@ target_link_libraries(joinery_fuzz_decoders PRIVATE joinery_golden)
 foreach(family wire counters sets maps registers causal logs sequences stream gossip)
   joinery_fuzz_test(decoders ${family})
 endforeach()
+joinery_fuzz_target(decoders brief)
 joinery_fuzz_target(decoders ordered_tree)
 
 foreach(name receive repair transfer sweep files members recovery trace channel shard_node

@@ -393,6 +393,9 @@ int main(int argc, char** argv) {
             write_family(each, folder(root / each.name));
         write_engines(folder(root / "receive"), folder(root / "repair"), folder(root / "files"));
         write_ordered_trees(folder(root / "ordered_tree"));
+        folder(root / "brief") // a register's overwrite
+            .add(joinery::wire::from_hex(
+                "07010100000000000000010001010100000000000000010001020161"));
         write_sweep(folder(root / "sweep"));
         write_transfer(folder(root / "transfer"));
         write_sync(folder(root / "sync_server"), folder(root / "sync_client"));

@@ -46,6 +46,9 @@ public:
     friend bool operator==(const slot_lattice&, const slot_lattice&) = default;
 
 protected:
+    template <class>
+    friend struct wire::detail::brief_form;
+
     slot_lattice() = default;
     slot_lattice(const slot_lattice&) = default;
     slot_lattice(slot_lattice&&) noexcept = default;

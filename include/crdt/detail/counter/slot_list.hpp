@@ -91,9 +91,10 @@ public:
 
     bool merge(const slot_list& other) {
         const std::size_t n = slots_.size();
-        if (n == 0 || n != other.slots_.size()) return merge_lists(other);
-        if (n == 1 && keys()[0] == other.keys()[0])
+        if (n == 1 && other.slots_.size() == 1 && keys()[0] == other.keys()[0])
             return raise_count(counts()[0], other.counts()[0]);
+        if (other.slots_.size() == 1) return raise(other.keys()[0], other.counts()[0]);
+        if (n == 0 || n != other.slots_.size()) return merge_lists(other);
         return same_columns(other) ? raise_counts(counts(), other.counts(), n) : merge_lists(other);
     }
 
@@ -139,6 +140,10 @@ public:
 
     std::size_t size() const { return paged() ? many()->size() : slots_.size(); }
     bool empty() const { return size() == 0; }
+    /// Whether it is as it was constructed.
+    bool is_new() const { return slots_.inside() && slots_.size() == 0; }
+    /// Precondition: size() == 1, which is too few for pages.
+    Slot only() const { return {keys()[0], counts()[0]}; }
 
     /// Calls f(keys, counts, n) for stretches of all slots, in order.
     template <class F>
@@ -244,13 +249,14 @@ public:
     }
 
     void write(wire::writer& w) const {
-        if (slots_.size() == 1) {
-            const Slot only{keys()[0], counts()[0]};
-            w.u8(1);
-            only.put_key(w);
-            return put_count(w, only.count);
-        }
-        write_list(w);
+        w.varint(size());
+        for_stretches([&w](const key_type* keys, const count_type*, std::size_t n) {
+            if (keys_are_a_block && n > 1) return w.raw(std::as_bytes(std::span(keys, n)));
+            for (std::size_t i = 0; i < n; ++i) Slot{keys[i], {}}.put_key(w);
+        });
+        for_stretches([&w](const key_type*, const count_type* counts, std::size_t n) {
+            for (std::size_t i = 0; i < n; ++i) put_count(w, counts[i]);
+        });
     }
 
     void read(wire::reader& r) {
@@ -259,11 +265,7 @@ public:
         r.take_memory(n > storage::inline_slots ? wire::detail::block_memory : 0);
         if (paged()) slots_ = {};
         slots_.resize_for_overwrite(n);
-        for (key_type& key : std::span(keys(), n)) {
-            Slot s;
-            s.get_key(r);
-            key = s.key();
-        }
+        read_keys(r, {keys(), n});
         for (count_type& count : std::span(counts(), n)) get_count(r, count);
         for (std::size_t i = 1; r.ok() && i < n; ++i)
             if (keys()[i] <= keys()[i - 1]) r.fail(wire::errc::non_canonical);
@@ -280,6 +282,9 @@ private:
 
     /// Among so many, one more is put in without pages.
     static constexpr std::size_t few_keys = 2048;
+    /// Whether the keys have the same bytes in memory as on the wire.
+    static constexpr bool keys_are_a_block =
+        std::same_as<key_type, replica_id> && wire::detail::little_endian;
 
     bool paged() const { return slots_.paged(); }
     pages* many() { return slots_.many(); }
@@ -337,14 +342,17 @@ private:
         slots_ = std::move(columns);
     }
 
-    void write_list(wire::writer& w) const {
-        w.varint(size());
-        for_stretches([&w](const key_type* keys, const count_type*, std::size_t n) {
-            for (std::size_t i = 0; i < n; ++i) Slot{keys[i], {}}.put_key(w);
-        });
-        for_stretches([&w](const key_type*, const count_type* counts, std::size_t n) {
-            for (std::size_t i = 0; i < n; ++i) put_count(w, counts[i]);
-        });
+    void read_keys(wire::reader& r, std::span<key_type> all) {
+        if constexpr (keys_are_a_block) {
+            const auto block = r.raw(all.size_bytes());
+            std::copy(block.begin(), block.end(), std::as_writable_bytes(all).begin());
+        } else {
+            for (key_type& key : all) {
+                Slot s;
+                s.get_key(r);
+                key = s.key();
+            }
+        }
     }
 
     /// Precondition: both have as many.

@@ -250,6 +250,9 @@ public:
     }
 
 private:
+    template <class>
+    friend struct wire::detail::brief_form;
+
     static view view_of(const T& value) { return {&value, {&none}}; }
     static constexpr no_payload none{};
 

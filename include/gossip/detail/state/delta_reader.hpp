@@ -31,6 +31,13 @@ public:
     template <class F>
     outcome read(std::span<const std::byte> bytes, const wire::limits& allowed, State& delta,
                  std::uint64_t& skipped_fields, F newer) {
+        if constexpr (wire::detail::has_brief_form<State>)
+            if (wire::detail::is_brief(bytes.size(), allowed) &&
+                wire::detail::brief_form<State>::is_new(delta)) {
+                if (wire::detail::read_brief(wire::detail::brief_reader(bytes), delta))
+                    return outcome::whole;
+                delta = State{};
+            }
         const auto skipped = skipped_fields;
         const auto whole = read_all(bytes, allowed, delta, skipped_fields);
         if (skipped_fields != skipped) find_retyped(bytes, newer);
