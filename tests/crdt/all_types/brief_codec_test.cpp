@@ -84,7 +84,7 @@ state change(state& all, std::size_t field, crdt::replica_id self, rng& random) 
 bytes damaged(bytes message, rng& random) {
     const std::size_t place = index_below(message.size(), random);
     const auto at = message.begin() + static_cast<std::ptrdiff_t>(place);
-    switch (random.below(7)) {
+    switch (random.below(8)) {
         case 0: message.resize(place); break;
         case 1: message.erase(at); break;
         case 2: message.insert(at + 1, std::byte{0}); break;
@@ -94,7 +94,12 @@ bytes damaged(bytes message, rng& random) {
             *at |= std::byte{0x80};
             message.insert(at + 1, std::byte{0});
             break;
-        default: // a varint that is large, or too large
+        case 6: // one that gains a high bit
+        *at |= std::byte{0x80};
+        message.insert(message.insert(at + 1, std::byte{1}), 6 + index_below(3, random),
+                       std::byte{0x80});
+        break;
+    default: // one that is large, or too large
             *at = static_cast<std::byte>(random.below(3));
             message.insert(at, 1 + index_below(9, random), std::byte{0xff});
     }
@@ -145,8 +150,11 @@ bool is_read_and_written_briefly(const T& value) {
            wire::detail::read_brief(wire::detail::brief_reader(out.bytes()), read) && read == value;
 }
 
+/// Only what cannot throw is decoded briefly.
+crdt::g_counter first_visit() noexcept { return crdt::g_counter{}.increment({1}); }
+
 struct initialised {
-    crdt::g_counter visits = crdt::g_counter{}.increment({1});
+    crdt::g_counter visits = first_visit();
     crdt::g_counter likes;
     bool operator==(const initialised&) const = default;
 };

@@ -13,12 +13,12 @@ IN_HEADERS = {
          "set_first(self, BUG ? amount : after)"),
     ],
     # No value shows this one: only the delta differs.
-    "pn_counter_ships_both_sums": instead(
-        "include/crdt/pn_counter.hpp", "raise(self, {0, after})",
-        "raise(self, {added(self), after})",
-    ),
+    "pn_counter_ships_both_sums": [
+        ("include/crdt/pn_counter.hpp", "set_first(self, after)",
+         "set_first(self, {(std::max)(after.up, BUG ? added(self) : 0), after.down})"),
+    ],
     "version_vector_ships_nothing": unless(
-        "include/crdt/version_vector.hpp", "delta.counts_.raise(self, before + 1);"
+        "include/crdt/version_vector.hpp", "delta.counts_.set_first(self, after);"
     ),
     "register_ignores_the_writer": unless(
         "include/crdt/lww_register.hpp", "if (auto by = cell_->replica <=>"
