@@ -268,7 +268,7 @@ public:
     }
     template <class F>
     void changes(const g_map& delta, entry_id path, F& f) const {
-        static const L nothing{};
+        [[maybe_unused]] static const L nothing{}; // g++ 12 overlooks the lambda's use
         const bool walks = detail::is_sparse_among(values_, delta.values_);
         const auto tell = [&](const auto& entry, auto& at) {
             const auto& [key, change] = entry;

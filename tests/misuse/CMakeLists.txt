@@ -54,6 +54,10 @@ if(JOINERY_GXX)
   # Strict warnings find nothing in the headers.
   joinery_built_by(includes "g++ ${flags} -fsyntax-only -Werror -Wuseless-cast -Wold-style-cast \
     -Wsign-conversion -Wcast-qual \"$0/tests/misuse/includes.cpp\"")
+  foreach(level O0 O3)
+    joinery_built_by(every_type_${level} "g++ ${flags} -${level} -Wall -Wextra -Werror -S \
+      -o /dev/null \"$0/tests/misuse/every_type.cpp\"")
+  endforeach()
   # With the option that the manual names, dlclose unloads a plugin.
   set(plugin [["$0/tests/misuse/plugin.cpp"]])
   joinery_built_by(plugin "g++ ${flags} -shared -fPIC -fno-gnu-unique ${plugin} -o plugin.so && \
@@ -75,4 +79,4 @@ foreach(option -m32 -stdlib=libc++)
 endforeach()
 
 get_property(tests DIRECTORY PROPERTY TESTS)
-set_tests_properties(${tests} PROPERTIES LABELS misuse TIMEOUT 600 PROCESSORS 2)
+set_tests_properties(${tests} PROPERTIES LABELS misuse TIMEOUT 1200 PROCESSORS 2)

@@ -27,6 +27,11 @@ namespace joinery::crdt::detail {
 template <class T>
 concept payload = std::regular<T> && !std::is_floating_point_v<T>;
 
+// g++ 12 -O3 does not see that a list has at most one element in the object itself.
+#if JOINERY_GNU_BUILTINS && !defined(__clang__)
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wstringop-overread"
+#endif
 /// A delta of one event has it in the object itself; elsewhere the room for one costs little.
 template <class T>
 class small_list : public boost::container::small_vector<T, 1> {
@@ -44,6 +49,9 @@ public:
     }
     ~small_list() = default;
 };
+#if JOINERY_GNU_BUILTINS && !defined(__clang__)
+#pragma GCC diagnostic pop
+#endif
 
 /// A set of the 64 sequences of one block.
 using event_mask = std::uint64_t;
