@@ -11,6 +11,7 @@
 #include <cassert>
 #include <cstddef>
 #include <cstdint>
+#include <initializer_list>
 #include <span>
 #include <utility>
 
@@ -79,19 +80,21 @@ public:
         leaf& records = leaves_[way.leaf];
         if (!suspended_) leaves::prefetch(records, fresh.position, way.depth);
         cell_type change;
-        note(change, fresh, true);
+        const std::uint32_t added = note(change, fresh, true);
         const std::size_t at = leaves::search(records, fresh.position, way.depth);
         if (at < records.size() && records[at].position == fresh.position) {
             const record old = records[at];
             records[at] = fresh;
             cell_type was;
-            note(was, old, false);
+            const std::uint32_t removed = note(was, old, false);
             change -= was;
+            toggle_powers(change, way, {added, removed});
             apply(way, change);
             return !(old == fresh);
         }
         ++size_;
         leaves::insert(records, at, fresh);
+        toggle_powers(change, way, {added});
         apply(way, change);
         if (records.size() > leaf_max && way.depth < 16) divide(way.leaf, way.depth);
         return true;
@@ -125,7 +128,8 @@ public:
             return false;
         }
         cell_type was;
-        note(was, records[at], false);
+        const std::uint32_t removed = note(was, records[at], false);
+        toggle_powers(was, way, {removed});
         records.erase(records.begin() + static_cast<std::ptrdiff_t>(at));
         --size_;
         cell_type change;
@@ -251,20 +255,24 @@ private:
     }
 
     bool is_suspended(std::uint64_t position) const { return suspended_ && position >= resumed_; }
-    // The element of a record goes into a cell and into, or out of, the estimator.
-    void note(cell_type& into, const record& of, bool plus) {
+    // The element of a record goes into a cell, except for its powers, and into or out of the
+    // estimator. Returns its short id.
+    std::uint32_t note(cell_type& into, const record& of, bool plus) {
         const element one(hasher_, of);
         into.sum = one.leaf;
         into.count = 1;
-        if (is_suspended(of.position)) return;
-        if constexpr (Width > 0) {
-            into.check = check_of(one.short_id);
-            active_field().add_powers(&one.short_id, 1, into.powers.data(), Width);
-        }
+        if (is_suspended(of.position)) return one.short_id;
+        if constexpr (Width > 0) into.check = check_of(one.short_id);
         if (plus)
             estimate_.add(one);
         else
             estimate_.subtract(one);
+        return one.short_id;
+    }
+    // In the field, adding and subtracting are the same. Two ids cost little more than one.
+    void toggle_powers(cell_type& in, const path& way, std::initializer_list<std::uint32_t> ids) {
+        if (Width > 0 && !is_suspended(way.position))
+            active_field().add_powers(ids.begin(), ids.size(), in.powers.data(), Width);
     }
 
     // Precondition: `resumed_` lies in this node.
