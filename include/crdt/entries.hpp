@@ -57,6 +57,9 @@ wire::digest whole_version(const S& s) {
     if constexpr (has_short_form<S>)
         if (short_bytes bytes; const std::size_t n = s.write_short(bytes))
             return wire::content_digest({bytes.data(), n});
+    if constexpr (wire::native<S> && wire::detail::has_brief_form<S>)
+        if (wire::detail::brief_writer out; wire::detail::write_brief(out, s))
+            return wire::content_digest(out.bytes());
     return s == S{} ? wire::digest{} : version_of([&](wire::writer& w) { wire::put(w, s); });
 }
 

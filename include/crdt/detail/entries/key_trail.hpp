@@ -16,6 +16,11 @@
 
 namespace joinery::crdt::detail {
 
+/// path_of() for a string. Flattened, so that the unused half of the code is not computed.
+[[gnu::flatten, gnu::noinline]] inline entry_id path_of_text(entry_id path, std::string_view name) {
+    return wire::mac(path, 0)(std::as_bytes(std::span(name))).lo;
+}
+
 /// The path below `path` named by a key or an element. Users of an application choose these, so it
 /// is a code under the path: nobody can find many names of one id, even where no secret begins the
 /// path. The frequent types take no buffer: cutting a fragment asks for the path of every entry.
@@ -30,7 +35,7 @@ entry_id path_of(entry_id path, const T& name) {
         } else if constexpr (std::integral<T> && sizeof(T) <= sizeof(std::uint64_t)) {
             return code(static_cast<std::uint64_t>(name), {}).lo;
         } else if constexpr (std::same_as<T, std::string> || std::same_as<T, std::string_view>) {
-            return code(std::as_bytes(std::span(name))).lo;
+            return path_of_text(path, name);
         } else {
             wire::writer w;
             wire::put(w, name);
