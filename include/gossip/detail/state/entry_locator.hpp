@@ -2,8 +2,10 @@
 #pragma once
 
 #include "../../../containers/column.hpp"
+#include "../../../containers/prefetch.hpp"
 #include "../../../crdt/entries.hpp"
 
+#include <algorithm>
 #include <array>
 #include <cstddef>
 #include <cstdint>
@@ -66,11 +68,13 @@ public:
     /// The ids with their keys; valid until this changes.
     crdt::detail::known_keys find(crdt::id_set ids) const {
         containers::column<bytes> trails;
-        for (const crdt::entry_id id : ids.ids()) {
-            if (nodes_.empty()) break;
-            unsigned depth = 0;
-            for_records(nodes_[leaf_of(id, depth)].records, [&](crdt::entry_id held, bytes keys) {
-                if (held == id) trails.push_back(keys);
+        const std::span<const crdt::entry_id> all = ids.ids();
+        const containers::column<std::uint32_t> leaves = leaves_of(all);
+        for (std::size_t i = 0; i < leaves.size(); ++i) {
+            if (i + ahead < leaves.size()) prefetch(nodes_[leaves[i + ahead]], all[i + ahead]);
+            if (!nodes_[leaves[i]].may_hold(all[i])) continue;
+            for_records(nodes_[leaves[i]].records, [&](crdt::entry_id held, bytes keys) {
+                if (held == all[i]) trails.push_back(keys);
             });
         }
         return {std::move(ids), trails};
@@ -94,6 +98,7 @@ private:
     using block = containers::column<std::byte>;
 
     static constexpr std::size_t leaf_max = 48;
+    static constexpr std::size_t ahead = 2; ///< leaves that find() prefetches
 
     struct node {
         std::uint32_t children = 0; ///< the first of two; 0 in a leaf
@@ -120,6 +125,25 @@ private:
         std::size_t at = 0;
         while (nodes_[at].children != 0) at = nodes_[at].children + side(id, depth++);
         return at;
+    }
+    /// All descend a level at a time, so that their cache misses overlap. None without nodes.
+    containers::column<std::uint32_t> leaves_of(std::span<const crdt::entry_id> ids) const {
+        containers::column<std::uint32_t> at(nodes_.empty() ? 0 : ids.size());
+        bool has_moved = true;
+        for (unsigned depth = 0; std::exchange(has_moved, false); ++depth)
+            for (std::size_t i = 0; i < at.size(); ++i) {
+                const std::uint32_t children = nodes_[at[i]].children;
+                if (children == 0) continue;
+                at[i] = children + static_cast<std::uint32_t>(side(ids[i], depth));
+                has_moved = true;
+            }
+        return at;
+    }
+    // A record tells where the next one begins, so reading a leaf would wait for each of its lines.
+    static void prefetch(const node& leaf, crdt::entry_id id) {
+        constexpr std::size_t max_lines = 32;
+        const std::size_t lines = (std::min)((leaf.records.size() + 63) / 64, max_lines);
+        if (leaf.may_hold(id)) containers::prefetch_lines(leaf.records.data(), lines);
     }
     bool is_written(bytes keys) const {
         return keys.size() == written_.size() &&
