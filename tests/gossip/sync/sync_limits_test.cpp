@@ -343,8 +343,13 @@ TEST_CASE("a reply cannot make the client visit billions of ranges") {
 
 /// A lattice of a user's, whose decoder throws.
 struct percentage {
+    static inline int cuts = 0; ///< calls of fragment()
     std::uint64_t value = 0;
 
+    percentage fragment(crdt::entry_id path, const crdt::id_set& ids) const {
+        ++cuts;
+        return ids.contains(path) ? *this : percentage{};
+    }
     bool merge(const percentage& other) {
         return std::exchange(value, std::max(value, other.value)) < other.value;
     }
@@ -362,6 +367,20 @@ TEST_CASE("what a user's decoder throws at received bytes is a failed sync") {
     CHECK(sync_with(wrong, low).status == sync_status::failed);
     CHECK(sync_with(low, wrong).status == sync_status::failed);
     CHECK(low.state().value == 90);
+}
+
+TEST_CASE("a client that only downloads cuts no entries for an upload") {
+    for (const std::uint64_t at_first : {0U, 10U}) {
+        gossip::document<percentage> client({at_first}), server({90});
+        gossip::sync_session session(client, 7);
+        while (const auto request = session.request()) {
+            const bytes reply = server.answer(*request);
+            percentage::cuts = 0;
+            session.receive(reply);
+            CHECK(percentage::cuts == 0);
+        }
+        CHECK(client.state().value == 90);
+    }
 }
 
 } // namespace sync_limits_test

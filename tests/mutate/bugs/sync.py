@@ -10,6 +10,9 @@ ABSORB = "const_cast<sync_port&>(port).merge(server_dots_->without(*port.context
 BUGS: dict[str, list[Edit]] = {
     "Y2_download_without_cancellations": unless("client", "body.dots = std::move(held);"),
     "Y2_upload_without_cancellations": unless("client", "entries->merge(*port.cancelled_among("),
+    "Y2_concurrent_value_not_uploaded": instead(
+        "../state/indexed_state", "ids.contains(id) && knows(index, id, version)", "true"
+    ),
     "Y3_cut_after_the_comparison": before(
         "client",
         "if (const part remote =",

@@ -272,6 +272,18 @@ public:
         visit(part, look);
     }
 
+    /// How many entries of a part lie under these ids, and are the same in this state. O(|part|).
+    std::size_t count_equal(const State& part, const crdt::id_set& ids) const {
+        std::size_t count = 0;
+        const auto compare = [&](const merkle::keyed_index& index, std::uint32_t, crdt::entry_id id,
+                                 const wire::digest& version) {
+            if (ids.contains(id) && knows(index, id, version)) ++count;
+        };
+        up_to_date();
+        visit(part, compare);
+        return count;
+    }
+
     /// Calls f(id, version) for each entry of a part.
     void for_each_entry(const State& part,
                         function_ref<void(crdt::entry_id, const wire::digest&)> f) const {
@@ -368,13 +380,17 @@ private:
                                      add_if_cancels);
         crdt::merge(delta, has_index ? beyond_index() : state_);
     }
+    static bool knows(const merkle::keyed_index& index, crdt::entry_id id,
+                      const wire::digest& version) {
+        return index.find(id) == wire::digest{0, merkle::kept_version(version)};
+    }
     /// The entries that the index does not know as they are.
     State beyond_index() const {
         indexes_.flush();
         std::vector<crdt::entry_id> ids;
         visit(state_, [&](const merkle::keyed_index& index, std::uint32_t, crdt::entry_id id,
                           const wire::digest& version) {
-            if (index.find(id) != wire::digest{0, merkle::kept_version(version)}) ids.push_back(id);
+            if (!knows(index, id, version)) ids.push_back(id);
         });
         return crdt::fragment(state_, crdt::id_set(std::move(ids)), path_);
     }

@@ -2,7 +2,6 @@
 #pragma once
 
 #include "../../../containers/column.hpp"
-#include "../../../containers/search_tree.hpp"
 #include "../../../merkle/reconciler.hpp"
 #include "messages.hpp"
 #include "port.hpp"
@@ -12,6 +11,7 @@
 #include <limits>
 #include <optional>
 #include <utility>
+#include <vector>
 
 namespace joinery::gossip::detail {
 
@@ -47,16 +47,16 @@ public:
         return frames;
     }
 
-    /// Adds the ids that either side has found. Throws sync_refusal.
-    void receive(const sync_port& port, const sync_reply& reply, const sync_sizes& sizes,
-                 containers::tree_set<crdt::entry_id>& found) {
+    /// The ids that either side has found. Throws sync_refusal.
+    std::vector<crdt::entry_id> receive(const sync_port& port, const sync_reply& reply,
+                                        const sync_sizes& sizes) {
         const std::uint64_t answered = reply.compare.answered;
         // Each frame has a budget of steps, so their number must be bounded too.
         const bool has_too_many = reply.compare.frames.size() > sizes.max_reply_frames();
         if (answered == 0 || answered > unanswered_.size() || has_too_many)
             throw sync_refusal{sync_outcome::malformed};
         unanswered_.erase(unanswered_.begin(), unanswered_.begin() + wire::as_size(answered));
-        for (const crdt::entry_id id : reply.compare.found) found.insert(id);
+        std::vector<crdt::entry_id> found = reply.compare.found;
         for (compared_field& each : fields_)
             for (const auto& [field, frame] : reply.compare.frames) {
                 if (field != each.field || each.is_done()) continue;
@@ -64,9 +64,10 @@ public:
                 const bool is_alive =
                     progress.status == reconciler::state::running || each.is_done();
                 if (!progress.accepted || !is_alive) throw sync_refusal{sync_outcome::malformed};
-                for (const merkle::difference& entry : progress.found) found.insert(entry.id);
+                for (const merkle::difference& entry : progress.found) found.push_back(entry.id);
             }
         fields_.erase_if([](const compared_field& each) { return each.is_done(); });
+        return found;
     }
 
 private:

@@ -71,6 +71,8 @@ public:
     virtual part entries(id_span ids, std::size_t& steps) const = 0;
     virtual part held(id_span ids) const = 0;
     virtual part cancelled_among(const sync_part& dots) const = 0;
+    /// Whether the delta has an entry under each id, and the document has just that one there.
+    virtual bool has_just(const sync_part& delta, id_span ids) const = 0;
     virtual part news_in(const sync_part& delta) const = 0;
     /// The same if a merge would change each entry of the delta into just what the delta has of it,
     /// and the delta keeps to max_nesting; else null. Quadratic in the number of its entries.

@@ -174,6 +174,10 @@ public:
         static_cast<typed&>(*news).foreseen = std::move(foreseen);
         return news;
     }
+    bool has_just(const sync_part& delta, id_span ids) const override {
+        const crdt::id_set wanted({ids.begin(), ids.end()});
+        return local.count_equal(typed::value_of(delta), wanted) == wanted.size();
+    }
     part news_in(const sync_part& delta) const override {
         return typed::difference(typed::value_of(delta), local.state(), local.path());
     }
