@@ -22,7 +22,7 @@ namespace joinery::crdt {
 ///
 /// State      the elements.
 /// Join       union; of equal elements with different bytes the lesser bytes stay.
-/// Cost       add, contains O(log n); merge of a delta O(|δ| log n).
+/// Cost       add, contains O(log n); merge, leq and difference of a delta O(|δ| log n).
 /// Source     Shapiro et al. 2011, specification 11.
 template <class T>
 class g_set {
@@ -72,14 +72,14 @@ public:
         return respelled || elements_.size() != before;
     }
     bool leq(const g_set& other) const {
-        if constexpr (detail::one_spelling<T>())
+        if (is_worth_a_walk(other))
             return std::includes(other.elements_.begin(), other.elements_.end(), elements_.begin(),
                                  elements_.end());
-        return difference(other).elements_.empty();
+        return std::none_of(begin(), end(), [&](const T& value) { return other.lacks(value); });
     }
     g_set difference(const g_set& known) const {
         g_set delta;
-        if constexpr (detail::one_spelling<T>()) {
+        if (is_worth_a_walk(known)) {
             std::set_difference(elements_.begin(), elements_.end(), known.elements_.begin(),
                                 known.elements_.end(),
                                 std::inserter(delta.elements_, delta.elements_.end()));
@@ -174,6 +174,10 @@ public:
 private:
     using order = wire::detail::wire_less<T>;
 
+    /// Whether to compare with the other in one pass over both. A delta looks its elements up.
+    bool is_worth_a_walk(const g_set& other) const {
+        return detail::one_spelling<T>() && size() > other.size() / 16;
+    }
     /// Whether merging a value would change anything.
     bool lacks(const T& value) const {
         const auto at = elements_.find(value);

@@ -79,4 +79,23 @@ TEST_CASE("an entry's id is the element's on every replica") {
     CHECK(id_of_x == id_of_y);
 }
 
+enum class counted : int {};
+std::size_t comparisons = 0;
+bool operator<(counted x, counted y) {
+    ++comparisons;
+    return static_cast<int>(x) < static_cast<int>(y);
+}
+
+TEST_CASE("a delta is compared with a large set without a walk over it") {
+    crdt::g_set<counted> large, other;
+    for (int i = 0; i < 4000; ++i) large.add(a, counted{i});
+    const auto known = other.add(a, counted{3999});
+    const auto news = other.add(a, counted{4000});
+    comparisons = 0;
+    CHECK(other.difference(large) == news);
+    CHECK(known.leq(large));
+    CHECK_FALSE(other.leq(large));
+    CHECK(comparisons < 400);
+}
+
 } // namespace g_set_test
