@@ -5,6 +5,7 @@
 
 #include "../crdt/g_counter.hpp"
 #include "../crdt/kept_fields.hpp"
+#include "../wire/detail/stored_reader.hpp"
 #include "key_value.hpp"
 
 #include <array>
@@ -42,7 +43,8 @@ struct crdt_record {
             throw store_error(corrupt, "record " + key +
                                            ": it is encrypted, compressed, damaged, or no record");
         wire::error why;
-        if (auto made = wire::try_decode<crdt_record>(frame, allowed, why)) return std::move(*made);
+        if (auto made = wire::detail::try_decode_stored<crdt_record>(frame, allowed, why))
+            return std::move(*made);
         const bool is_limit = why.code >= wire::errc::too_many && why.code <= wire::errc::too_deep;
         throw store_error(is_limit ? too_large : corrupt,
                           "record " + key + ": " + wire::decode_error(why).what());

@@ -6,6 +6,7 @@
 #include "../crdt/lattice.hpp"
 #include "../crdt/replica_id.hpp"
 #include "../wire/codec.hpp"
+#include "../wire/detail/stored_reader.hpp"
 #include "../wire/error.hpp"
 #include "../wire/limits.hpp"
 #include "detail/epoch/own_limits.hpp"
@@ -62,7 +63,7 @@ public:
     /// still give nothing, and the reason.
     static std::optional<accumulator> resume(std::span<const std::byte> checkpoint_bytes,
                                              wire::error& error, const wire::limits& limits) {
-        return wire::try_decode<accumulator>(checkpoint_bytes, limits, error);
+        return wire::detail::try_decode_stored<accumulator>(checkpoint_bytes, limits, error);
     }
     /// The same for bytes of any size.
     static std::optional<accumulator> resume(std::span<const std::byte> checkpoint_bytes,
@@ -104,7 +105,8 @@ public:
     /// nothing.
     bool advance(std::span<const std::byte> increment_bytes, wire::error& error,
                  const wire::limits& limits) {
-        const auto step = wire::try_decode<accumulator>(increment_bytes, limits, error);
+        const auto step =
+            wire::detail::try_decode_stored<accumulator>(increment_bytes, limits, error);
         if (!step || step->partition_ != partition_ || step->next_ < next_) return false;
         L joined = state_; // half of a step, counted on from its start, would count twice
         crdt::merge(joined, step->state_);

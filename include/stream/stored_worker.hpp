@@ -4,6 +4,7 @@
 #include "../crdt/lattice.hpp"
 #include "../gossip/storage.hpp"
 #include "../wire/codec.hpp"
+#include "../wire/detail/stored_reader.hpp"
 #include "detail/worker/checkpoint_index.hpp"
 #include "detail/worker/job_checkpoint.hpp"
 #include "detail/worker/write_queue.hpp"
@@ -111,7 +112,8 @@ private:
     bool load(const gossip::stored_record& record) {
         if (record.name.starts_with("progress")) {
             progress known;
-            if (!wire::decode_nested(record.bytes, known, detail::limits_for(record.bytes)))
+            if (!wire::detail::decode_stored_nested(record.bytes, known,
+                                                    detail::limits_for(record.bytes)))
                 return false;
             crdt::merge(progress_, known);
         } else if (const auto root = detail::root_in(record.name)) {

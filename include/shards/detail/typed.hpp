@@ -6,6 +6,7 @@
 #include "../../crdt/entries.hpp"
 #include "../../crdt/struct.hpp"
 #include "../../gossip/changes.hpp"
+#include "../../wire/detail/stored_reader.hpp"
 #include "schema.hpp"
 
 #include <algorithm>
@@ -33,8 +34,7 @@ constexpr bool have_distinct_names() {
 
 /// An operation without members has no bytes, and needs no list of fields.
 template <class T>
-bool read_whole(bytes_view bytes, T& into, const wire::limits& allowed, wire::error& why) {
-    wire::reader r(bytes, allowed);
+bool read_whole(wire::reader& r, T& into, wire::error& why) {
     r.expect(wire::field_ids::by_name_and_type);
     try {
         if constexpr (!std::is_empty_v<T>) wire::get(r, into);
@@ -49,8 +49,9 @@ bool read_whole(bytes_view bytes, T& into, const wire::limits& allowed, wire::er
 }
 template <class T>
 bool read_whole(bytes_view bytes, T& into) {
+    wire::reader r(bytes, received_limits);
     wire::error why;
-    return read_whole(bytes, into, received_limits, why);
+    return read_whole(r, into, why);
 }
 
 template <class State>
@@ -98,7 +99,8 @@ public:
     std::unique_ptr<value> decode(bytes_view bytes, const wire::limits& allowed,
                                   wire::error& why) const override {
         auto made = std::make_unique<typed_value<State>>();
-        return read_whole(bytes, made->state, allowed, why) ? std::move(made) : nullptr;
+        wire::detail::stored_reader r(bytes, allowed); // also a copy that another member hands over
+        return read_whole(r, made->state, why) ? std::move(made) : nullptr;
     }
     command_end run(std::uint32_t code, bytes_view body, command_frame& frame) const override {
         command_end end;
@@ -119,8 +121,9 @@ private:
                        command_end& end) {
         if (code != wire::type_id<C>()) return;
         C decoded{};
-        wire::error why; // by default 32 levels deep, which leaves room for the state around it
-        if (!read_whole(body, decoded, {}, why)) return;
+        wire::reader r(body); // 32 levels deep, which leaves room for the state around it
+        wire::error why;
+        if (!read_whole(r, decoded, why)) return;
         const auto stamp = stamped_command<C, State> ? frame.stamp() : crdt::stamp_t{0};
         end.declined = stamp ? reason::none : reason::unavailable;
         if (!stamp) return;

@@ -4,6 +4,7 @@
 #include "../../../crdt/json.hpp"
 #include "../../../stream/partition.hpp"
 #include "../../../wire/codec.hpp"
+#include "../../../wire/detail/stored_reader.hpp"
 #include "../../job_interface.h"
 #include "../system/text.hpp"
 
@@ -73,7 +74,7 @@ public:
         return guarded([&] {
             const std::span all(static_cast<const std::byte*>(bytes), wire::as_size(size));
             wire::error why;
-            auto theirs = wire::try_decode<totals>(all, limits_for(all.size()), why);
+            auto theirs = wire::detail::try_decode_stored<totals>(all, limits_for(all.size()), why);
             if (!theirs)
                 return refuse(std::string("not the totals of this job: ") +
                               wire::decode_error(why).what());

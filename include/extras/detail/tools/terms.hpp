@@ -15,6 +15,7 @@
 #include "../../../stream/offset_filter.hpp"
 #include "../../../stream/progress.hpp"
 #include "../../../stream/source_keyed.hpp"
+#include "../../../wire/detail/stored_reader.hpp"
 #include "terminal.hpp"
 
 #include <algorithm>
@@ -73,7 +74,7 @@ Part recoded(const T& value) {
     wire::limits allowed;
     allowed.max_bytes = allowed.max_items = (std::max)(allowed.max_bytes, bytes.size());
     Part part{};
-    if (!wire::decode_nested(bytes, part, allowed))
+    if (!wire::detail::decode_stored_nested(bytes, part, allowed))
         throw std::runtime_error("a value is too large to be explained");
     return part;
 }

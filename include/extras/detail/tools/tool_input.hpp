@@ -5,6 +5,7 @@
 #include "../../../gossip/stored_replica.hpp"
 #include "../../../stream/stored_worker.hpp"
 #include "../../../wire/codec.hpp"
+#include "../../../wire/detail/stored_reader.hpp"
 #include "../system/live_folder.hpp"
 #include "backup.hpp"
 #include "backup_file.hpp"
@@ -114,7 +115,7 @@ private:
         allowed.max_bytes = (std::max)(allowed.max_bytes, bytes.size());
         allowed.max_items = (std::max)(allowed.max_items, bytes.size());
         if (is_frame_of<engine_image>(bytes)) {
-            auto image = wire::decode<engine_image>(bytes, allowed);
+            auto image = wire::detail::decode_stored<engine_image>(bytes, allowed);
             state = std::move(image.state);
             about = {"an engine's snapshot, id " + to_string(image.origin)};
             writers[image.origin] = "the engine of " + path;
@@ -129,7 +130,7 @@ private:
         } else if (is_frame_of<job_head>(bytes) || is_frame_of<featured_job_head>(bytes)) {
             read_head(stream::detail::checkpointing::decode_head(text), allowed);
         } else {
-            state = wire::decode<State>(bytes, allowed);
+            state = wire::detail::decode_stored<State>(bytes, allowed);
             has_checksum = false;
         }
     }
@@ -138,7 +139,7 @@ private:
     void read_head(const job_head& head, const wire::limits& allowed) try {
         about = lines_of_head(head);
         if (!head.latest().summary.empty())
-            state = wire::decode<State>(head.latest().summary, allowed);
+            state = wire::detail::decode_stored<State>(head.latest().summary, allowed);
         for (std::uint32_t group = 0; group < head.owners.size(); ++group)
             writers[crdt::replica_id::of("key group", group)] =
                 "key group " + std::to_string(group);

@@ -4,6 +4,7 @@
 #include "../../../crdt/kept_fields.hpp"
 #include "../../../crdt/replica_id.hpp"
 #include "../../../wire/codec.hpp"
+#include "../../../wire/detail/stored_reader.hpp"
 #include "../../../wire/hash.hpp"
 #include "numbered.hpp"
 
@@ -82,7 +83,7 @@ struct replica_image : snapshot_head {
         told.read(r);
         bytes = bytes.first(bytes.size() - digest_bytes);
         if (wire::content_digest(bytes) != told) return std::nullopt;
-        return wire::decode<replica_image>(bytes, allowed);
+        return wire::detail::decode_stored<replica_image>(bytes, allowed);
     }
 };
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "../../../wire/codec.hpp"
+#include "../../../wire/detail/stored_reader.hpp"
 #include "../../../wire/schema_hash.hpp"
 #include "../../window_options.hpp"
 #include "../epoch/own_limits.hpp"
@@ -37,7 +38,7 @@ public:
     template <class ReadBody>
     static bool read(std::span<const std::byte> bytes, rows_kind kind,
                      const window_options& windows, ReadBody read_body) {
-        wire::reader r(bytes, limits_for(bytes));
+        wire::detail::stored_reader r(bytes, limits_for(bytes));
         try {
             const row_format format(r, kind, windows);
             read_body(r, format);

@@ -3,6 +3,7 @@
 
 #include "../../../crdt/lattice.hpp"
 #include "../../../wire/codec.hpp"
+#include "../../../wire/detail/stored_reader.hpp"
 #include "core.hpp"
 
 #include <concepts>
@@ -123,8 +124,8 @@ private:
             return std::nullopt;
         } else {
             wire::error error;
-            std::size_t skipped = 0;
-            return wire::try_decode_skipping<Summary>(stored, {}, error, skipped);
+            wire::detail::stored_reader r(stored, {}, wire::unknown_fields::skip);
+            return wire::detail::decode_frame<Summary>(r, error);
         }
     }
     static summary_bytes encoded([[maybe_unused]] const Summary& value) {
@@ -139,7 +140,7 @@ private:
         else if constexpr (is_derived)
             return Summary::from_bytes(stored);
         else
-            return wire::decode<Summary>(stored);
+            return wire::detail::decode_stored<Summary>(stored);
     }
 };
 

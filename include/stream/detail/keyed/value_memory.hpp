@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../../wire/detail/stored_reader.hpp"
 #include "value_codec.hpp"
 
 #include <algorithm>
@@ -118,7 +119,7 @@ private:
     void add_sample(const Crdt& value) {
         wire::writer encoded;
         value.write(encoded);
-        wire::reader reader(encoded.bytes(), value_limits);
+        wire::detail::stored_reader reader(encoded.bytes(), value_limits);
         const std::size_t before = reader.memory_left();
         Crdt decoded{};
         decoded.read(reader);

@@ -4,6 +4,7 @@
 #include "../../../gossip/identity.hpp"
 #include "../../../gossip/storage.hpp"
 #include "../../../wire/codec.hpp"
+#include "../../../wire/detail/stored_reader.hpp"
 #include "../../worker_options.hpp"
 #include "archiver.hpp"
 #include "backpressure.hpp"
@@ -191,7 +192,8 @@ private:
             has_disk_id_ = has_disk_id_ || is_valid;
         } else if (each.name.starts_with("progress")) {
             Progress known;
-            is_valid = is_valid && wire::decode_nested(each.bytes, known, limits_for(each.bytes));
+            is_valid = is_valid && wire::detail::decode_stored_nested(each.bytes, known,
+                                                                      limits_for(each.bytes));
             if (is_valid) crdt::merge(saved_, known);
             is_progress_damaged_ = is_progress_damaged_ || !is_valid;
             has_progress_ = !is_progress_damaged_;

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "../../../wire/codec.hpp"
+#include "../../../wire/detail/stored_reader.hpp"
 #include "../../../wire/limits.hpp"
 #include "../../progress.hpp"
 #include "../../step.hpp"
@@ -133,7 +134,7 @@ private:
 /// Decodes an increment or an image of any size.
 template <class Totals>
 bool read_totals(std::span<const std::byte> payload, Totals& into) {
-    return wire::decode_nested(payload, into, limits_for(payload));
+    return wire::detail::decode_stored_nested(payload, into, limits_for(payload));
 }
 
 } // namespace joinery::stream::detail

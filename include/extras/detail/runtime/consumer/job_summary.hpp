@@ -6,6 +6,7 @@
 #include "../../../../crdt/min_register.hpp"
 #include "../../../../crdt/struct.hpp"
 #include "../../../../wire/codec.hpp"
+#include "../../../../wire/detail/stored_reader.hpp"
 #include "window_sizes.hpp"
 
 #include <boost/hana/define_struct.hpp>
@@ -44,13 +45,13 @@ struct job_summary {
     /// them sends them again. Throws std::runtime_error for totals of another type.
     static job_summary from_bytes(std::span<const std::byte> bytes) {
         wire::error error;
-        std::size_t skipped = 0;
-        auto summary = wire::try_decode_skipping<job_summary>(bytes, {}, error, skipped);
+        wire::detail::stored_reader r(bytes, {}, wire::unknown_fields::skip);
+        auto summary = wire::detail::decode_frame<job_summary>(r, error);
         if (!summary)
             throw std::runtime_error(std::string(wire::decode_error(error).what()) +
                                      "; keep the type of the totals, or call drop_totals with a "
                                      "new number");
-        if (skipped != 0) summary->note_skipped_fields();
+        if (r.skipped_fields() != 0) summary->note_skipped_fields();
         return std::move(*summary);
     }
     void note_skipped_fields() { known_fields.assign({}, field_count()); }
