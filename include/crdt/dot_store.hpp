@@ -28,6 +28,8 @@ namespace joinery::crdt {
 
 namespace detail {
 struct differing_dots;
+template <class Store>
+class dot_pass;
 struct store_shortcuts;
 
 /// drop() that undoes a put(), which has left room for it.
@@ -288,6 +290,8 @@ public:
 
 private:
     friend detail::differing_dots;
+    template <class>
+    friend class detail::dot_pass;
     friend detail::store_shortcuts;
     template <class>
     friend struct wire::detail::brief_form;
@@ -309,22 +313,34 @@ private:
     }
     /// The entry of a key, and whether it is new.
     std::pair<place, bool> make(const K& key) {
+        return make(key, [](const typename store_map::spot&) { return true; });
+    }
+    /// The same, but null if it would be new and admits(its spot) is false.
+    template <class Admits>
+    std::pair<place, bool> make(const K& key, Admits admits) {
         if (const place hinted = hints_.find(key)) return {hinted, false};
         hints_.follow(stores_);
         const auto at = stores_.seek(key);
         const bool fresh = at.entry == nullptr;
+        if (fresh && !admits(at)) return {nullptr, false};
         const place here = fresh ? &stores_.insert(at, {key, S{}}) : at.entry;
         hints_.note(here);
         return {here, fresh};
     }
     /// put() and drop() where the index was searched for the dot.
     void put_at(const typename index_map::spot& absent, const dot& d, const view& v) {
-        const auto [here, fresh] = make(*v.key);
+        put_at(absent, d, make(*v.key), [&](S& store) { store.put(d, v.below); });
+    }
+    /// The same with the entry that make() has given; put_below(its store) puts the dot there.
+    template <class PutBelow>
+    void put_at(const typename index_map::spot& absent, const dot& d, std::pair<place, bool> made,
+                PutBelow put_below) {
+        const auto [here, fresh] = made;
         bool indexed = false;
         try {
             index_.insert(absent, {d, here});
             indexed = true;
-            here->second.put(d, v.below);
+            put_below(here->second);
         } catch (...) { // memory ran out: as if nothing had been put
             if (indexed) index_.erase(index_.seek(d));
             if (fresh) drop(here);

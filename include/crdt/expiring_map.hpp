@@ -277,11 +277,14 @@ public:
         for (const auto& [key, c] : read_cells.entries()) {
             if (c.early_ms > writes::expiry_of(c)) return r.fail(wire::errc::bad_value);
             if (c.max_stamp() < writes::floor_at(now_ms)) return r.fail(wire::errc::non_canonical);
-            // The copies of the key in the timelines, whose chunks may be half empty.
-            const std::size_t copy = 2 * (sizeof(K) + 16) + wire::encoded_size(key);
+            // The copies of the key in the timelines, whose chunks may be half empty. Those charge
+            // what it owns, if the reader pays for copies.
+            std::size_t copy = 2 * (sizeof(K) + 16);
+            if (!wire::detail::shared_keys::charges_copies(r)) copy += wire::encoded_size(key);
             if (!r.take_memory(c.early_ms == 0 ? 1 : 2, copy)) return;
         }
-        writes_ = writes(now_ms, std::move(read_cells));
+        writes listed(now_ms, std::move(read_cells), r);
+        if (r.ok()) writes_ = std::move(listed);
     }
 
     expiring_map() = default;

@@ -2,7 +2,7 @@
 # What fails when memory runs out, with every compiler.
 set(names memory growth peer_memory channel_memory stored_memory)
 if(JOINERY_ALL_TESTS) # these take longest to compile
-  list(APPEND names merge_memory stream_memory multiples)
+  list(APPEND names merge_memory stream_memory multiples key_copies)
 endif()
 add_executable(joinery_memory_tests memory.cpp)
 set_target_properties(joinery_memory_tests PROPERTIES UNITY_BUILD ON UNITY_BUILD_MODE GROUP)

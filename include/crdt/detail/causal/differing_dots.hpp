@@ -3,6 +3,7 @@
 
 #include "../../../containers/prefetch.hpp"
 #include "../../dot_store.hpp"
+#include "dot_pass.hpp"
 
 #include <array>
 #include <cstddef>
@@ -97,9 +98,10 @@ private:
     template <class K, class S>
     static causal_context by_dot(const dot_map<K, S>& a, const dot_map<K, S>& b) {
         causal_context dots;
-        const auto are_same = [](const auto& x, const auto& y) {
-            using map = dot_map<K, S>;
-            return x.first == y.first && compare_views(map::view_of(x), map::view_of(y)) == 0;
+        using map = dot_map<K, S>;
+        dot_pass<map> pass;
+        const auto are_same = [&](const auto& x, const auto& y) {
+            return x.first == y.first && pass.compare(map::view_of(x), map::view_of(y)) == 0;
         };
         compare(a.index_, b.index_, are_same, [&](const auto& item) { dots.add(item.first); });
         return dots;

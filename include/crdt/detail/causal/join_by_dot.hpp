@@ -3,6 +3,7 @@
 
 #include "../../../containers/column.hpp"
 #include "differing_dots.hpp"
+#include "dot_pass.hpp"
 #include "store_shortcuts.hpp"
 
 #include <cstddef>
@@ -76,12 +77,13 @@ private:
         const auto mine = live_.at(d);
         if (!mine) {
             if (seen_.contains(d)) return false;
-            live_.put(d, v);
+            pass_.put(live_, d, v);
             return true;
         }
-        const auto order = compare_views(*mine, v);
+        const auto order = pass_.compare(*mine, v);
         if (order != 0 && found_ != nullptr) found_->double_spent.push_back(d);
         if (order >= 0) return false;
+        pass_.forget(); // the entry that the dot leaves may go
         live_.replace(d, v);
         return true;
     }
@@ -89,6 +91,7 @@ private:
     Store& live_;
     causal_context& seen_;
     report* found_;
+    dot_pass<Store> pass_;
 };
 
 } // namespace joinery::crdt::detail

@@ -2,14 +2,15 @@
 #pragma once
 
 #include "../../../containers/column.hpp"
+#include "../../../containers/search_tree.hpp"
 #include "../container/payload_column.hpp"
 #include "../container/small_column.hpp"
 #include "address_numbers.hpp"
 #include "dot_view.hpp"
+#include "long_keys.hpp"
 
 #include <algorithm>
 #include <cstddef>
-#include <map>
 #include <span>
 #include <vector>
 
@@ -105,15 +106,19 @@ private:
         S::write_columns(w, all);
     }
     static void write_table(wire::writer& w, std::span<const view> views) {
-        std::map<K, std::size_t, wire::detail::wire_less<K>> indices;
-        for (const view& v : views) indices.emplace(*v.key, 0);
+        containers::tree_map<key_pointer<K, wire::detail::wire_less<K>>, std::size_t> indices;
+        long_key_results<const std::size_t*> found;
+        std::vector<const std::size_t*> index_of_dot;
+        index_of_dot.reserve(views.size());
+        for (const view& v : views)
+            index_of_dot.push_back(found.get(*v.key, indices, [&] { return &indices[{v.key}]; }));
         std::vector<const K*> table;
-        for (auto& [key, index] : indices) {
+        for (auto& [name, index] : indices) {
             index = table.size();
-            table.push_back(&key);
+            table.push_back(name.key);
         }
         write_keys(w, table);
-        for (const view& v : views) w.varint(indices.find(*v.key)->second);
+        for (const std::size_t* index : index_of_dot) w.varint(*index);
     }
 };
 

@@ -5,6 +5,7 @@
 #include "../../../containers/detail/builtins.hpp"
 #include "../../../containers/prefetch.hpp"
 #include "../../dot_store.hpp"
+#include "dot_pass.hpp"
 
 #include <cstddef>
 #include <optional>
@@ -63,37 +64,55 @@ struct store_shortcuts {
         entry.second.for_each([&](const dot& d, const auto&) { map.index_.append({d, &entry}); });
     }
 
-    /// Fills an empty store with ascending dots and their columns, which it may move from. If
-    /// memory runs out, the store is valid.
+    /// Fills an empty store with ascending dots and their columns, which it may move from. What it
+    /// copies is charged to their reader; if that fails, the store is empty. If memory runs out,
+    /// the store is valid.
     template <class Store>
-    static void load(Store& store, std::span<const dot> dots, typename Store::columns& columns) {
-        if constexpr (is_dot_map<Store>) {
-            if (dots.size() == 1) return load_one(store, dots[0], columns);
-            if constexpr (!Store::bare)
-                if (is_ascending(columns.keys)) return load_table(store, dots, columns);
-        }
-        for (std::size_t i = 0; i < dots.size(); ++i) {
-            if constexpr (is_dot_fun<Store>)
+    static void load(wire::reader& r, Store& store, std::span<const dot> dots,
+                     typename Store::columns& columns) {
+        if constexpr (is_dot_fun<Store>) {
+            for (std::size_t i = 0; i < dots.size(); ++i)
                 store.payloads_.emplace_hint(store.payloads_.end(), dots[i],
                                              std::move(columns.payloads[i]));
-            else
-                store.put(dots[i], columns.at(i));
+        } else {
+            if constexpr (is_dot_map<Store>) {
+                if (dots.size() == 1) return load_one(r, store, dots[0], columns);
+                if constexpr (!Store::bare)
+                    if (is_ascending(columns.keys)) return load_table(r, store, dots, columns);
+            }
+            charge_payloads(r, columns);
+            dot_pass<Store> pass;
+            for (std::size_t i = 0; i < dots.size() && r.ok(); ++i)
+                pass.put(store, dots[i], columns.at(i), r);
+            if (!r.ok()) store = {};
         }
     }
 
 private:
+    /// Charges a copy of what stands below the innermost keys: the payloads, or a set's elements.
+    template <class Columns>
+    static void charge_payloads(wire::reader& r, [[maybe_unused]] const Columns& columns) {
+        if constexpr (requires { columns.keys.charge_copies(r); })
+            charge_payloads(r, columns.below);
+        else if constexpr (requires { columns.payloads.charge_copies(r); })
+            columns.payloads.charge_copies(r);
+        else if constexpr (requires { columns.items.charge_copies(r); })
+            columns.items.charge_copies(r);
+    }
+
     template <class K, class S>
-    static void load_one(dot_map<K, S>& map, const dot& d,
+    static void load_one(wire::reader& r, dot_map<K, S>& map, const dot& d,
                          typename dot_map<K, S>::columns& columns) {
         auto& entry = map.stores_.start([&] {
             return map_entry<K, S>{std::move(columns.keys[0]), S{}};
         });
         try {
-            load(entry.second, {&d, 1}, columns.below);
+            load(r, entry.second, {&d, 1}, columns.below);
         } catch (...) {
             map.stores_.clear();
             throw;
         }
+        if (!r.ok()) return map.stores_.clear();
         map.index_.append({d, &entry});
     }
 
@@ -109,11 +128,15 @@ private:
     /// map that was written to: a merge and an encoding pass through them in that order. Keys and
     /// payloads are copied, so that what they allocate lies beside their entry.
     template <class K, class S>
-    static void load_table(dot_map<K, S>& map, std::span<const dot> dots,
+    static void load_table(wire::reader& r, dot_map<K, S>& map, std::span<const dot> dots,
                            typename dot_map<K, S>::columns& columns) {
         constexpr std::size_t ahead = 8;
         const auto& key_of = columns.of_dot;
+        columns.keys.charge_copies(r);
+        charge_payloads(r, columns);
+        if (!r.ok()) return;
         dot_map<K, S> loaded;
+        dot_pass<S> pass;
         loaded.hints_.reserve(columns.keys.size());
         containers::column<std::optional<boxed<map_entry<K, S>>>> entries(columns.keys.size());
         for (std::size_t i = 0; i < dots.size(); ++i) {
@@ -129,10 +152,14 @@ private:
                 entry.emplace(map_entry<K, S>{columns.keys[key_of[i]], S{}});
                 loaded.hints_.note(&**entry);
             }
-            (**entry).second.put(dots[i], columns.below.at(i));
+            pass.put((**entry).second, dots[i], columns.below.at(i), r);
+            if (!r.ok()) return;
             loaded.index_.append({dots[i], &**entry});
         }
-        for (auto& entry : entries) loaded.stores_.append_slot(std::move(*entry));
+        for (auto& entry : entries) {
+            if (!insert_charges::of_append(r, loaded.stores_, (**entry).first)) return;
+            loaded.stores_.append_slot(std::move(*entry));
+        }
         map = std::move(loaded);
     }
 };

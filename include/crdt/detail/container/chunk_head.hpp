@@ -10,6 +10,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <initializer_list>
+#include <memory>
 #include <string>
 
 namespace joinery::crdt::detail {
@@ -26,6 +27,10 @@ public:
 
     explicit chunk_head(const K& key) : key_{key} {}
     bool is_above(const sought& other) const { return other.key < *key_; }
+    /// Whether a head keeps a copy of this key.
+    static bool copies(const K&) { return true; }
+    /// That copy, or null.
+    const K* copy() const { return std::addressof(*key_); }
 
 private:
     chunk_slot<K> key_;
@@ -45,7 +50,7 @@ public:
     };
 
     explicit chunk_head(const std::string& key) : first_(words_of(key)) {
-        if (key.size() > sizeof(words) || key.ends_with('\0')) whole_ = std::string(key);
+        if (copies(key)) whole_ = std::string(key);
     }
     [[gnu::always_inline]] bool is_above(const sought& other) const {
         if (other.first[0] != first_[0]) [[likely]]
@@ -54,6 +59,10 @@ public:
         if (other.first[2] != first_[2]) return other.first[2] < first_[2];
         return whole_ && other.key < *whole_;
     }
+    static bool copies(const std::string& key) {
+        return key.size() > sizeof(words) || key.ends_with('\0');
+    }
+    const std::string* copy() const { return whole_.get(); }
 
 private:
     /// The first character is the most significant; zeros follow the last.

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "../../../wire/codec.hpp"
+#include "copy_charges.hpp"
 #include "ordered_chunks.hpp"
 
 #include <concepts>
@@ -79,6 +80,7 @@ private:
             previous = &passed;
             all.drop();
         }
+        if (!insert_charges::of_sequence<map>(r, all)) return;
         into = map(std::move(all));
         if (!sorted) sort(r, into);
     }

@@ -68,6 +68,8 @@ class ordered_chunks {
     template <class>
     friend class chunk_splice;
     friend search;
+    friend struct insert_charges;
+    static constexpr std::size_t full_chunk = ChunkRoom;
     static constexpr std::size_t twig_room = TwigRoom;
 
 public:

@@ -119,14 +119,19 @@ public:
 
     timed_writes() = default;
     /// Precondition: no write is stamped before the floor.
-    timed_writes(std::uint64_t horizon, cells all)
+    /// If `Payer` is a reader, the copies of keys are charged to it; once that fails, this can only
+    /// be destroyed.
+    template <class... Payer>
+    timed_writes(std::uint64_t horizon, cells all, Payer&... payer)
         : horizon_(horizon),
           cells_(std::move(all)),
           last_stamp_(cells_.max_stamp()),
           is_indexed_(cells_.size() > max_unindexed) {
+        [[maybe_unused]] passing_copies passing;
         for (const auto& [key, c] : cells_.entries()) {
+            if (is_listed(c) && !(passing.charge(payer, key) && ...)) return;
             moment when{0, is_listed(c) ? key : K{}};
-            list(when, c);
+            list(when, c, payer...);
         }
     }
     timed_writes(const timed_writes&) = default;
@@ -169,13 +174,15 @@ private:
         if (at == At{} || !c.leq(at->second)) return true;
         return spelled_before(key, at->first) && at->second.leq(c);
     }
-    void list(moment& when, const cell& c) {
+    template <class... Payer>
+    void list(moment& when, const cell& c, Payer&... payer) {
         const bool shown = value_at(c, horizon_) != nullptr;
         when.time = c.max_stamp();
-        if (is_indexed_) by_stamp_.add(when);
+        if (is_indexed_) by_stamp_.add(when, payer...);
+        if (!(payer.ok() && ...)) return;
         try {
             when.time = end_of(c);
-            if (shown && c.early_ms != 0) by_end_.add(when);
+            if (shown && c.early_ms != 0) by_end_.add(when, payer...);
         } catch (...) {
             when.time = c.max_stamp();
             if (is_indexed_) by_stamp_.remove(when);

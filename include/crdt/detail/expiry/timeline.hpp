@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../container/copy_charges.hpp"
 #include "../container/ordered_chunks.hpp"
 
 #include <cstdint>
@@ -15,6 +16,8 @@ template <class K>
 class timeline {
 public:
     struct moment {
+        using wraps_key = moment; ///< see owned_memory
+
         std::uint64_t time = 0;
         K key{};
         friend bool operator<(const moment& a, const moment& b) {
@@ -22,14 +25,16 @@ public:
         }
     };
 
-    /// If memory runs out, nothing has changed.
-    void add(const moment& when) {
+    /// If memory runs out, nothing has changed. Nor has it if `Payer` is a reader that cannot pay
+    /// for the copies of keys.
+    template <class... Payer>
+    void add(const moment& when, Payer&... payer) {
         const bool is_last = all_.empty() || all_.back().first < when;
         const auto at = is_last ? all_.end() : all_.lower_bound(when);
-        if (at == all_.end() || when < at->first)
-            all_.insert(at, {when, 1});
-        else
+        if (at != all_.end() && !(when < at->first))
             ++at->second;
+        else if ((insert_charges::before(payer, all_, at, when) && ...))
+            all_.insert(at, {when, 1});
     }
     /// Precondition: it was added.
     void remove(const moment& when) noexcept {

@@ -192,6 +192,7 @@ private:
             const auto n = r.count(2, sizeof(below) + 3 * sizeof(key) + 1024);
             if (r.ok()) keys.read(r, n);
             const wire::detail::wire_less<key> before;
+            [[maybe_unused]] passing_copies passing; // a list copies an element twice to put it
             for (std::size_t i = 0; i < n && r.ok(); ++i) {
                 if (i != 0 && !before(keys[i - 1], keys[i]) && !r.sorts())
                     r.fail(wire::errc::non_canonical);
@@ -199,9 +200,12 @@ private:
                 read_store(r, value, seen);
                 if (!r.ok() || !r.take_memory(value.dot_count(), 64)) return;
                 if (value.dot_count() == 0) r.fail(wire::errc::non_canonical);
+                dot_pass<S> pass;
                 value.for_each([&](const dot& d, const auto& v) {
                     if (all.holds(d)) r.fail(wire::errc::bad_value);
-                    if (r.ok()) all.put(d, {&keys[i], v});
+                    if constexpr (std::is_pointer_v<decltype(element_of(v).value)>)
+                        passing.charge(r, *element_of(v).value);
+                    if (r.ok()) pass.put(all, d, {&keys[i], v}, r);
                 });
             }
         }

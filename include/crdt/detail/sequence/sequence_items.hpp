@@ -194,9 +194,10 @@ struct list_items {
     static piece read(wire::reader& r, std::size_t n, column& kept) {
         payload_column<stored> all;
         if (r.take_items(n, memory)) all.read(r, n);
+        if (r.ok()) all.charge_copies(r); // the sequence copies what is kept
         if (!r.ok()) return {};
         kept.reserve(n);
-        for (std::size_t i = 0; i < n; ++i) kept.push_back(slot{all[i]});
+        for (std::size_t i = 0; i < n; ++i) kept.push_back(slot{std::move(all[i])});
         return kept;
     }
 

@@ -243,6 +243,13 @@ public:
         });
         return equal;
     }
+    /// Charges the copies that the next put() makes of the few, as they become too many; false if
+    /// the reader has failed.
+    friend bool charge_growth(wire::reader& r, const element_store& of) {
+        if (may_own_memory<T> && of.few_.size() == few_elements<T>::most) [[unlikely]]
+            for (const auto& row : of.few_.rows()) detail::charge_copy(r, row.value());
+        return r.ok();
+    }
     /// The two rounds of cache misses in reading a small set: its rows, and what those point to.
     friend void prefetch_payload(const element_store& of) { of.few_.prefetch_rows(); }
     [[gnu::always_inline]] friend void prefetch_elements(const element_store& of) {

@@ -86,6 +86,8 @@ public:
 
 private:
     friend tree_access;
+    template <class>
+    friend class dot_pass;
 
     void refresh(const Node& name, const std::optional<dot>& leaving) {
         const auto* const entry = dots_.below(name);

@@ -1,0 +1,79 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../../containers/aside.hpp"
+#include "../../../containers/search_tree.hpp"
+#include "../entries/short_form.hpp"
+
+#include <concepts>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <new>
+#include <string>
+#include <type_traits>
+#include <utility>
+
+// A key stands once in a map and in its bytes, however many dots lie below it. To hash or compare
+// it for each of them would take time in proportion to the square of those bytes.
+namespace joinery::crdt::detail {
+
+/// Whether to remember a result for a key costs less than to find it again.
+template <class K>
+bool is_long_key([[maybe_unused]] const K& key) {
+    constexpr std::size_t most_bytes = 256;
+    if constexpr (std::same_as<K, std::string>)
+        return key.size() > most_bytes;
+    else if constexpr (std::is_trivially_destructible_v<K>)
+        return false; // its type bounds its length
+    else
+        return detail::nested_size(key) > most_bytes;
+}
+
+/// A key by its address, in the order of the keys.
+template <class K, class Less = std::less<K>>
+struct key_pointer {
+    const K* key = nullptr;
+    bool operator<(const key_pointer& other) const { return Less{}(*key, *other.key); }
+};
+
+/// Remembers results for long keys by their addresses, so that it never reads them.
+///
+/// State      (key, another object) -> result; nothing on the heap until a key is long.
+/// Invariant  the caller clears it before any of those objects goes.
+/// Cost       O(log long keys).
+template <class Result>
+class long_key_results {
+public:
+    /// find(), which is called only once for a long key and what it is looked up in or compared to.
+    template <class K, class Other, class Find>
+    Result get(const K& key, const Other& other, Find find) {
+        const addresses name{reinterpret_cast<std::uintptr_t>(std::addressof(key)),
+                             reinterpret_cast<std::uintptr_t>(std::addressof(other))};
+        if (known_) [[unlikely]]
+            if (const auto found = known_->find(name); found != known_->end()) return found->second;
+        const Result result = find();
+        if (detail::is_long_key(key)) [[unlikely]]
+            remember(name, result);
+        return result;
+    }
+    void clear() noexcept { known_.reset(); }
+
+private:
+    using addresses = std::pair<std::uintptr_t, std::uintptr_t>;
+
+    /// It is called between two steps of a change, and so must not fail.
+    void remember(const addresses& name, const Result& result) noexcept {
+        try {
+            if (!known_) known_.emplace();
+            (*known_)[name] = result;
+        } catch (const std::bad_alloc&) {
+            clear();
+        }
+    }
+
+    containers::aside<containers::tree_map<addresses, Result>> known_;
+};
+
+} // namespace joinery::crdt::detail
