@@ -5,6 +5,8 @@
 #include <compare>
 #include <cstddef>
 #include <cstdint>
+#include <memory>
+#include <new>
 #include <span>
 #include <string_view>
 
@@ -91,6 +93,33 @@ inline digest hash128(std::span<const std::byte> bytes, const hash_secret& secre
         XXH3_128bits_withSecret(bytes.data(), bytes.size(), secret.data(), secret.size());
     return {h.high64, h.low64};
 }
+
+/// Bytes that are hashed once, and then begin the content of many content_digest()s.
+class digest_prefix {
+public:
+    digest_prefix() : state_(XXH3_createState()) {
+        if (!state_) throw std::bad_alloc();
+        XXH3_128bits_reset_withSecret(state_.get(), content_secret.data(), content_secret.size());
+    }
+
+    digest_prefix followed_by(std::span<const std::byte> more) const {
+        digest_prefix longer;
+        XXH3_copyState(longer.state_.get(), state_.get());
+        XXH3_128bits_update(longer.state_.get(), more.data(), more.size());
+        return longer;
+    }
+    digest digest_with(std::span<const std::byte> rest) const {
+        const auto h = XXH3_128bits_digest(followed_by(rest).state_.get());
+        return {h.high64, h.low64};
+    }
+
+private:
+    struct release {
+        void operator()(XXH3_state_t* state) const { XXH3_freeState(state); }
+    };
+
+    std::unique_ptr<XXH3_state_t, release> state_;
+};
 
 } // namespace detail
 

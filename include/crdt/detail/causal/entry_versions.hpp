@@ -17,8 +17,18 @@ struct entry_name {
     bool operator<(const entry_name& other) const { return entry_before{}(view, other.view); }
 };
 
-/// Digest of an entry's keys, dots and payloads; zero if it has no dot. for_dots(f) calls
-/// f(dot, view) in dot order.
+/// Writes an entry's keys, dots and payloads; nothing if it has no dot. for_dots(f) calls
+/// f(dot, view) in dot order. Precondition: the writer is empty.
+template <class View, class ForDots>
+void write_entry(wire::writer& w, const View& named, ForDots for_dots) {
+    for_dots([&](const dot& d, const View& v) {
+        if (w.size() == 0) put_keys(w, named);
+        d.write(w);
+        put_payload(w, v);
+    });
+}
+
+/// The digest of those bytes; zero if there are none.
 template <class View, class ForDots>
 wire::digest entry_version(const View& named, ForDots for_dots) {
     if constexpr (std::same_as<View, keyed_view<std::string, dot_set::view>>) {
@@ -37,11 +47,7 @@ wire::digest entry_version(const View& named, ForDots for_dots) {
         }
     }
     wire::writer w;
-    for_dots([&](const dot& d, const View& v) {
-        if (w.size() == 0) put_keys(w, named);
-        d.write(w);
-        put_payload(w, v);
-    });
+    write_entry(w, named, for_dots);
     return w.size() == 0 ? wire::digest{} : wire::content_digest(w.bytes());
 }
 

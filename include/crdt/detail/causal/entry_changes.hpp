@@ -1,0 +1,96 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../../containers/search_tree.hpp"
+#include "dot_pass.hpp"
+#include "entry_versions.hpp"
+#include "names_by_key.hpp"
+
+namespace joinery::crdt::detail {
+
+/// crdt::changes of a causal value, for a merge of `theirs` into `mine`.
+template <class Store>
+class entry_changes {
+public:
+    entry_changes(const Store& mine, const causal_context& seen, const Store& theirs,
+                  const causal_context& their_seen)
+        : mine_(mine), seen_(seen), theirs_(theirs), their_seen_(their_seen) {}
+
+    template <class F>
+    void tell(entry_id path, F& f) const {
+        if (tell_by_entry(path, f, keyed_store<Store>)) return;
+        if constexpr (keyed_store<Store>)
+            if (!tell_by_key(path, f)) tell_by_entry(path, f, false);
+    }
+
+private:
+    using view = typename Store::view;
+
+    /// Calls f(dot, view, whether it comes) for each dot that the merge adds or takes away. One
+    /// that it replaces does both.
+    template <class F>
+    void for_each_moved(F f) const {
+        dot_pass<Store> pass;
+        theirs_.for_each([&](const dot& d, const view& v) {
+            const auto held = mine_.at(d);
+            if (held ? pass.compare(*held, v) >= 0 : seen_.contains(d)) return;
+            if (held) f(d, *held, false);
+            f(d, v, true);
+        });
+        mine_.for_each_in(their_seen_, [&](const dot& d, const view& v) {
+            if (!theirs_.holds(d)) f(d, v, false);
+        });
+    }
+
+    /// False, and nothing is told, if it `leaves_long_keys` and meets one.
+    template <class F>
+    bool tell_by_entry(entry_id path, F& f, bool leaves_long_keys) const {
+        containers::tree_map<entry_name<view>, added_dots<view>> named;
+        bool is_left = false;
+        for_each_moved([&](const dot& d, const view& v, bool comes) {
+            is_left = is_left || (leaves_long_keys && names_by_key<Store>::has_long_key(v));
+            if (is_left) return;
+            auto& added = named[{v}];
+            if (comes) added.emplace_back(d, v);
+        });
+        if (is_left) return false;
+        for (const auto& [name, added] : named) {
+            const auto now = version(name.view), then = version_after(name.view, added);
+            if (now != then) tell_entry(f, path, name.view, now, then);
+        }
+        return true;
+    }
+    wire::digest version(const view& named) const {
+        return entry_version(named, [&](auto f) { mine_.for_leaf(named, f); });
+    }
+    wire::digest version_after(const view& named, const added_dots<view>& added) const {
+        const auto stays = [&](const dot& d, const view& v) {
+            if (!their_seen_.contains(d)) return true;
+            const auto other = theirs_.at(d);
+            return other && compare_views(v, *other) >= 0;
+        };
+        return entry_version(
+            named, [&](auto f) { detail::for_dots_after(mine_, named, added, stays, f); });
+    }
+
+    /// The same calls of f. False, and nothing is told, if equal keys have other bytes.
+    template <class F>
+    bool tell_by_key(entry_id path, F& f) const {
+        names_by_key<Store> names;
+        containers::tree_set<dot> gone;
+        bool is_whole = true;
+        for_each_moved([&](const dot& d, const view& v, bool comes) {
+            is_whole = is_whole && names.note(v, comes ? &d : nullptr);
+            if (!comes) gone.insert(d);
+        });
+        if (is_whole) names.tell(mine_, path, {}, gone, f);
+        return is_whole;
+    }
+
+    const Store& mine_;
+    const causal_context& seen_;
+    const Store& theirs_;
+    const causal_context& their_seen_;
+};
+
+} // namespace joinery::crdt::detail
