@@ -111,7 +111,7 @@ struct insert_charges {
     static bool of_append(wire::reader& r, const Map& map, const typename Map::key_type& key) {
         if constexpr (may_own_memory<typename Map::key_type>)
             if (!map.empty() && map.size() % Map::full_chunk == 0) [[unlikely]]
-                of_split(r, map, map.behind_all(), key);
+                of_split(r, map, end_of(map), key);
         return r.ok();
     }
     /// The heads alone, for making a map of a sequence.
@@ -128,6 +128,13 @@ struct insert_charges {
     }
 
 private:
+    /// behind_all() of a map whose last chunk is full.
+    template <class Map>
+    static typename Map::place end_of(const Map& map) {
+        if (!map.tree_) return {0, 0, Map::full_chunk};
+        const auto& twigs = map.tree_->twigs;
+        return {twigs.size() - 1, twigs.back().chunks.size() - 1, Map::full_chunk};
+    }
     template <class K>
     static void of_head(wire::reader& r, const K& key) {
         if (chunk_head<K>::copies(key)) detail::charge_copy(r, key);
@@ -137,8 +144,8 @@ private:
     static void of_split(wire::reader& r, const Map& map, const typename Map::place& at,
                          const typename Map::key_type& key) {
         const auto* const full = map.first_of(at.twig, at.chunk);
-        const auto end = map.behind_all();
-        const bool is_last = at.twig == end.twig && at.chunk == end.chunk;
+        const bool is_last =
+            !map.tree_ || &map.chunk_at(at) == &map.tree_->twigs.back().chunks.back();
         if (!map.tree_) {
             of_head(r, (*full[0]).first); // of the first chunk
             of_head(r, (*full[0]).first); // of the first twig
