@@ -53,8 +53,9 @@ public:
                              reinterpret_cast<std::uintptr_t>(std::addressof(other))};
         if (known_) [[unlikely]]
             if (const auto found = known_->find(name); found != known_->end()) return found->second;
+        const bool is_long = detail::is_long_key(key); // first what may fail
         const Result result = find();
-        if (detail::is_long_key(key)) [[unlikely]]
+        if (is_long) [[unlikely]]
             remember(name, result);
         return result;
     }
@@ -63,7 +64,7 @@ public:
 private:
     using addresses = std::pair<std::uintptr_t, std::uintptr_t>;
 
-    /// It is called between two steps of a change, and so must not fail.
+    /// find() may have begun a change, so this must not fail.
     void remember(const addresses& name, const Result& result) noexcept {
         try {
             if (!known_) known_.emplace();
