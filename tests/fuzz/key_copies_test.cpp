@@ -130,6 +130,10 @@ TEST_CASE("so do the keys that a large map copies to search by") {
         check_bound(nested);
         check_bound(flat);
     }
+    crdt::rw_set<words> tall; // the long one begins the second twig of chunks
+    for (int n = 0; n < 1100; ++n) tall.add(ada, many_words(n, n == 63 * 16 ? 60'000 : 1));
+    check_bound(tall);
+
     crdt::lww_map<words, int> written;
     crdt::expiring_map<words, int, 9> timed;
     for (int n = 0; n < 200; ++n) {
