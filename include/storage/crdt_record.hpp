@@ -5,7 +5,6 @@
 
 #include "../crdt/g_counter.hpp"
 #include "../crdt/kept_fields.hpp"
-#include "../wire/detail/stored_reader.hpp"
 #include "key_value.hpp"
 
 #include <array>

@@ -6,7 +6,6 @@
 #include "../crdt/lattice.hpp"
 #include "../crdt/replica_id.hpp"
 #include "../wire/codec.hpp"
-#include "../wire/detail/stored_reader.hpp"
 #include "../wire/error.hpp"
 #include "../wire/limits.hpp"
 #include "detail/epoch/own_limits.hpp"

@@ -4,7 +4,6 @@
 #include "../crdt/lattice.hpp"
 #include "../gossip/storage.hpp"
 #include "../wire/codec.hpp"
-#include "../wire/detail/stored_reader.hpp"
 #include "detail/worker/checkpoint_index.hpp"
 #include "detail/worker/job_checkpoint.hpp"
 #include "detail/worker/write_queue.hpp"

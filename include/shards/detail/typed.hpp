@@ -6,7 +6,6 @@
 #include "../../crdt/entries.hpp"
 #include "../../crdt/struct.hpp"
 #include "../../gossip/changes.hpp"
-#include "../../wire/detail/stored_reader.hpp"
 #include "schema.hpp"
 
 #include <algorithm>

@@ -4,7 +4,6 @@
 #include "../../../crdt/json.hpp"
 #include "../../../stream/partition.hpp"
 #include "../../../wire/codec.hpp"
-#include "../../../wire/detail/stored_reader.hpp"
 #include "../../job_interface.h"
 #include "../system/text.hpp"
 

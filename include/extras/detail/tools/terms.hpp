@@ -15,7 +15,6 @@
 #include "../../../stream/offset_filter.hpp"
 #include "../../../stream/progress.hpp"
 #include "../../../stream/source_keyed.hpp"
-#include "../../../wire/detail/stored_reader.hpp"
 #include "terminal.hpp"
 
 #include <algorithm>

@@ -5,7 +5,6 @@
 #include "../../../gossip/stored_replica.hpp"
 #include "../../../stream/stored_worker.hpp"
 #include "../../../wire/codec.hpp"
-#include "../../../wire/detail/stored_reader.hpp"
 #include "../system/live_folder.hpp"
 #include "backup.hpp"
 #include "backup_file.hpp"

@@ -4,7 +4,6 @@
 #include "../../../crdt/kept_fields.hpp"
 #include "../../../crdt/replica_id.hpp"
 #include "../../../wire/codec.hpp"
-#include "../../../wire/detail/stored_reader.hpp"
 #include "../../../wire/hash.hpp"
 #include "numbered.hpp"
 

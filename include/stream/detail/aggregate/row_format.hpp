@@ -2,7 +2,6 @@
 #pragma once
 
 #include "../../../wire/codec.hpp"
-#include "../../../wire/detail/stored_reader.hpp"
 #include "../../../wire/schema_hash.hpp"
 #include "../../window_options.hpp"
 #include "../epoch/own_limits.hpp"

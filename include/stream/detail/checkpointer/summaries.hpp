@@ -3,7 +3,6 @@
 
 #include "../../../crdt/lattice.hpp"
 #include "../../../wire/codec.hpp"
-#include "../../../wire/detail/stored_reader.hpp"
 #include "core.hpp"
 
 #include <concepts>

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../../wire/detail/stored_reader.hpp"
 #include "value_codec.hpp"
 
 #include <algorithm>

@@ -4,7 +4,6 @@
 #include "../../../gossip/identity.hpp"
 #include "../../../gossip/storage.hpp"
 #include "../../../wire/codec.hpp"
-#include "../../../wire/detail/stored_reader.hpp"
 #include "../../worker_options.hpp"
 #include "archiver.hpp"
 #include "backpressure.hpp"

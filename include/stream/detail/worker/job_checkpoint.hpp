@@ -2,7 +2,6 @@
 #pragma once
 
 #include "../../../wire/codec.hpp"
-#include "../../../wire/detail/stored_reader.hpp"
 #include "../../../wire/limits.hpp"
 #include "../../progress.hpp"
 #include "../../step.hpp"

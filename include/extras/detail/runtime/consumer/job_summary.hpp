@@ -6,7 +6,6 @@
 #include "../../../../crdt/min_register.hpp"
 #include "../../../../crdt/struct.hpp"
 #include "../../../../wire/codec.hpp"
-#include "../../../../wire/detail/stored_reader.hpp"
 #include "window_sizes.hpp"
 
 #include <boost/hana/define_struct.hpp>
