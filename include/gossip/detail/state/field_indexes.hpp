@@ -87,7 +87,7 @@ public:
     }
     /// Adds a version to an entry. While suspended, that waits for a batch, which is sorted in.
     void add(merkle::keyed_index& index, crdt::entry_id id, const wire::digest& version) {
-        if (!is_suspended()) return index.add(id, version);
+        if (!is_suspended() && !is_loading_) return index.add(id, version);
         const auto part = static_cast<std::size_t>(&index - parts_.data());
         if (part != added_part_ || added_.size() >= max_added || !pending_.empty()) flush();
         added_part_ = part;
@@ -174,6 +174,22 @@ public:
         pending_.clear();
         added_.clear();
         phase_ = phase::current;
+        is_loading_ = false;
+    }
+    /// Clears it and calls add_all(). If it is held, the sums of ranges are made once, at the end.
+    void load(containers::function_ref<void()> add_all) {
+        clear();
+        if (!is_held_) return add_all();
+        for (auto& part : parts_) part.suspend();
+        is_loading_ = true;
+        add_all();
+        flush();
+        added_ = {};
+        is_loading_ = false;
+        for (auto& part : parts_) {
+            std::size_t budget = ~std::size_t{0};
+            part.resume(budget);
+        }
     }
 
 private:
@@ -299,6 +315,7 @@ private:
     std::size_t added_part_ = 0;
     phase phase_ = phase::current;
     bool is_held_ = false;
+    bool is_loading_ = false; ///< the sums alone are suspended
     crdt::detail::piece_cursor located_;
     std::uint64_t changes_ = 0; ///< calls of locate() since the last step
     std::uint64_t suspend_after_ = 4 * step;

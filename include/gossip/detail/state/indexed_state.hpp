@@ -441,8 +441,7 @@ private:
             indexes_.locate(id);
         };
         if (std::exchange(stale_, true)) {
-            indexes_.clear();
-            visit(state_, add);
+            indexes_.load([&] { visit(state_, add); });
             ++rebuilds_;
         }
         indexes_.flush();
