@@ -11,7 +11,6 @@
 #include <cassert>
 #include <cstddef>
 #include <cstdint>
-#include <initializer_list>
 #include <span>
 #include <utility>
 
@@ -88,13 +87,13 @@ public:
             cell_type was;
             const std::uint32_t removed = note(was, old, false);
             change -= was;
-            toggle_powers(change, way, {added, removed});
+            toggle_powers(change, way, std::array{added, removed});
             apply(way, change);
             return !(old == fresh);
         }
         ++size_;
         leaves::insert(records, at, fresh);
-        toggle_powers(change, way, {added});
+        toggle_powers(change, way, std::array{added});
         apply(way, change);
         if (records.size() > leaf_max && way.depth < 16) divide(way.leaf, way.depth);
         return true;
@@ -129,7 +128,7 @@ public:
         }
         cell_type was;
         const std::uint32_t removed = note(was, records[at], false);
-        toggle_powers(was, way, {removed});
+        toggle_powers(was, way, std::array{removed});
         records.erase(records.begin() + static_cast<std::ptrdiff_t>(at));
         --size_;
         cell_type change;
@@ -270,9 +269,9 @@ private:
         return one.short_id;
     }
     // In the field, adding and subtracting are the same. Two ids cost little more than one.
-    void toggle_powers(cell_type& in, const path& way, std::initializer_list<std::uint32_t> ids) {
+    void toggle_powers(cell_type& in, const path& way, std::span<const std::uint32_t> ids) {
         if (Width > 0 && !is_suspended(way.position))
-            active_field().add_powers(ids.begin(), ids.size(), in.powers.data(), Width);
+            active_field().add_powers(ids.data(), ids.size(), in.powers.data(), Width);
     }
 
     // Precondition: `resumed_` lies in this node.
