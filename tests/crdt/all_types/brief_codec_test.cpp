@@ -95,11 +95,11 @@ bytes damaged(bytes message, rng& random) {
             message.insert(at + 1, std::byte{0});
             break;
         case 6: // one that gains a high bit
-        *at |= std::byte{0x80};
-        message.insert(message.insert(at + 1, std::byte{1}), 6 + index_below(3, random),
-                       std::byte{0x80});
-        break;
-    default: // one that is large, or too large
+            *at |= std::byte{0x80};
+            message.insert(message.insert(at + 1, std::byte{1}), 6 + index_below(3, random),
+                           std::byte{0x80});
+            break;
+        default: // one that is large, or too large
             *at = static_cast<std::byte>(random.below(3));
             message.insert(at, 1 + index_below(9, random), std::byte{0xff});
     }

@@ -15,6 +15,7 @@
 #include <cstdint>
 #include <span>
 #include <string>
+#include <utility>
 #include <vector>
 
 // Compares the codec of brief messages with the general one, for a test and for a fuzz target.
@@ -72,6 +73,14 @@ const char* disagreement(std::span<const std::byte> message, const wire::limits&
     if (general_bytes(decoded) != canonical) return "the values have different bytes";
     if constexpr (requires { decoded.size(); })
         if (decoded.size() != expected.size()) return "the sizes differ";
+
+    // A program may decode into one variable again and again, and move each value out of it.
+    const T first = std::move(decoded);
+    // NOLINTNEXTLINE(bugprone-use-after-move)
+    if (!wire::decode_nested(message, decoded, allowed) || !(decoded == first))
+        return "a variable that was moved from gets another value";
+    if constexpr (requires { decoded.context(); })
+        if (decoded.context().tally() != expected.context().tally()) return "the tallies differ";
 
     if (wire::encode_nested(decoded) != canonical) return "the codecs write different bytes";
     return wire::encoded_size(decoded) == canonical.size() ? nullptr : "the lengths differ";

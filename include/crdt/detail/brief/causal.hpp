@@ -96,7 +96,9 @@ struct brief_form<T> {
     static constexpr std::size_t levels = 1;
 
     static bool is_new(const T& value) {
-        return value.context_.empty() && !value.cancelled_.has_journal();
+        // A context that was moved from is empty, but keeps its tally.
+        return value.context_.empty() && value.context_.tally() == 0 &&
+               !value.cancelled_.has_journal();
     }
     static void write(brief_writer& out, const T& value) {
         const std::size_t dots = value.store_.dot_count();
