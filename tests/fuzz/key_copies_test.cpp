@@ -71,9 +71,7 @@ void check_bound(const T& value) {
     const std::size_t free = 4 * bytes.size() + (std::size_t{64} << 10U);
     const std::size_t needed = memory::peak_of([&] { REQUIRE(wire::decode<T>(bytes) == value); });
     REQUIRE(needed > free);
-    std::size_t refused = 0, accepted = 2 * needed;
-    while (accepted - refused > needed / 64) {
-        const std::size_t limit = (refused + accepted) / 2;
+    const auto fits = [&](std::size_t limit) {
         wire::error why;
         bool is_accepted = false;
         const std::size_t peak = memory::peak_of([&] {
@@ -81,7 +79,13 @@ void check_bound(const T& value) {
         });
         REQUIRE(peak <= free + limit);
         REQUIRE((is_accepted || why.code == wire::errc::too_large));
-        (is_accepted ? accepted : refused) = limit;
+        return is_accepted;
+    };
+    for (std::size_t eighths = 1; eighths < 8; ++eighths) fits(needed / 8 * eighths);
+    std::size_t refused = 0, accepted = 2 * needed;
+    while (accepted - refused > needed / 64) {
+        const std::size_t limit = (refused + accepted) / 2;
+        (fits(limit) ? accepted : refused) = limit;
     }
     CHECK(accepted < needed + needed / 4);
 }
@@ -105,6 +109,9 @@ TEST_CASE("a key that is no string counts with what it owns") {
         50, [](auto& set, auto self) { return set.add(self, many_words(0)); }));
     check_bound(under_each<crdt::rw_set<own_key>>(
         50, [](auto& set, auto self) { return set.add(self, {many_words(0, 300)}); }));
+    // To measure such a key is to read it again, which must keep to the limit too.
+    check_bound(under_each<crdt::rw_set<own_key>>(
+        2, [](auto& set, auto self) { return set.add(self, {many_words(0, 20'000)}); }));
 }
 
 TEST_CASE("a key counts once however many dots lie below it") {

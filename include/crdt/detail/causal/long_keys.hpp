@@ -32,7 +32,7 @@ bool is_long_key([[maybe_unused]] const K& key) {
 }
 
 /// A key by its address, in the order of the keys.
-template <class K, class Less = std::less<K>>
+template <class K, class Less = std::less<>>
 struct key_pointer {
     const K* key = nullptr;
     bool operator<(const key_pointer& other) const { return Less{}(*key, *other.key); }

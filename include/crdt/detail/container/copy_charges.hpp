@@ -23,20 +23,27 @@ inline constexpr bool may_own_memory = !std::is_trivially_destructible_v<T>;
 template <class T>
 inline constexpr std::size_t own_size_charge = wire::native<T> ? sizeof(T) : 0;
 
-/// What a type with functions of its own owns, only those functions can tell.
+/// What a type with functions of its own owns, only those functions can tell. That takes as much
+/// memory as a copy, so `payer` fails if it has too little left.
 template <class T>
-std::size_t memory_of_reading(const T& value) {
+std::size_t memory_of_reading(wire::reader& payer, const T& value) {
+    if (!payer.ok()) return 0;
     const auto bytes = wire::encode_nested(value);
     wire::reader r(bytes, {SIZE_MAX, SIZE_MAX, SIZE_MAX, SIZE_MAX});
+    r.take_memory(r.memory_left() - payer.memory_left());
+    r.take_memory(bytes.size());
     const std::size_t before = r.memory_left();
     T again{};
     wire::get(r, again);
-    return before - r.memory_left() - own_size_charge<T>;
+    if (r.error().code != wire::errc::too_large)
+        return before - r.memory_left() - own_size_charge<T>;
+    payer.fail(wire::errc::too_large);
+    return 0;
 }
 
-/// The memory that a copy of a value takes beside the object itself.
+/// The memory that a copy of a value takes beside the object itself. It may fail the reader.
 template <class T>
-std::size_t owned_memory([[maybe_unused]] const T& value) {
+std::size_t owned_memory([[maybe_unused]] wire::reader& r, [[maybe_unused]] const T& value) {
     using wire::detail::block_memory;
     std::size_t all = 0;
     if constexpr (!may_own_memory<T>) {
@@ -46,21 +53,22 @@ std::size_t owned_memory([[maybe_unused]] const T& value) {
     } else if constexpr (wire::detail::is_vector<T>) {
         using item = typename T::value_type;
         if constexpr (may_own_memory<item>)
-            for (const item& each : value) all += detail::owned_memory(each);
+            for (const item& each : value) all += detail::owned_memory(r, each);
         return value.empty() ? 0 : all + value.size() * sizeof(item) + block_memory;
     } else if constexpr (wire::detail::is_tuple<T>) {
-        std::apply([&](const auto&... each) { ((all += detail::owned_memory(each)), ...); }, value);
+        std::apply([&](const auto&... each) { ((all += detail::owned_memory(r, each)), ...); },
+                   value);
         return all;
     } else if constexpr (requires { requires std::same_as<typename T::wraps_key, T>; }) {
-        return detail::owned_memory(value.key);
+        return detail::owned_memory(r, value.key);
     } else if constexpr (std::same_as<T, wire::unknown_members>) {
         return value.empty() ? 0 : value.bytes().size() + block_memory;
     } else if constexpr (wire::detail::field_coded<T> && !wire::native<T>) {
         wire::for_each_field<T>(
-            [&]<class Field>(Field) { all += detail::owned_memory(Field::get(value)); });
+            [&]<class Field>(Field) { all += detail::owned_memory(r, Field::get(value)); });
         return all;
     } else {
-        return detail::memory_of_reading(value);
+        return detail::memory_of_reading(r, value);
     }
 }
 
@@ -68,7 +76,7 @@ std::size_t owned_memory([[maybe_unused]] const T& value) {
 template <class T>
 bool charge_copy(wire::reader& r, const T& value) {
     if (may_own_memory<T> && wire::detail::shared_keys::charges_copies(r))
-        r.take_memory(detail::owned_memory(value));
+        r.take_memory(detail::owned_memory(r, value));
     return r.ok();
 }
 
@@ -79,7 +87,7 @@ public:
     template <class T>
     bool charge(wire::reader& r, const T& value) {
         if (!may_own_memory<T> || !wire::detail::shared_keys::charges_copies(r)) return r.ok();
-        const std::size_t owned = detail::owned_memory(value);
+        const std::size_t owned = detail::owned_memory(r, value);
         if (owned > largest_) r.take_memory(owned - std::exchange(largest_, owned));
         return r.ok();
     }
