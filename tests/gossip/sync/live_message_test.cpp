@@ -15,6 +15,18 @@
 
 namespace live_message_test {
 
+struct settings {
+    joinery::crdt::lww_register<int> theme = joinery::crdt::lww_register<int>{}.assign({7}, 1, 42);
+    joinery::crdt::g_counter visits;
+    bool operator==(const settings&) const = default;
+};
+
+} // namespace live_message_test
+
+BOOST_HANA_ADAPT_STRUCT(live_message_test::settings, theme, visits);
+
+namespace live_message_test {
+
 using namespace sync_pair;
 namespace detail = gossip::detail;
 
@@ -180,7 +192,9 @@ TEST_CASE("a short delta is admitted as if each of its entries were measured (ru
                                : kind < 5 ? all.concurrent_value(all.draw(60))
                                           : all.some_delta();
             const desk other = all.draw(8) == 0 ? all.concurrent_value(1) : desk{};
-            const auto meanwhile = [&](server& each) { each.merge_trusted(other); };
+            const auto meanwhile = [&](server& each) {
+                if (!(other == desk{})) each.merge_trusted(other);
+            };
 
             const verdict expected = careful.receive(delta, meanwhile);
             REQUIRE(quick.receive(delta, meanwhile) == expected);
@@ -197,6 +211,36 @@ TEST_CASE("a short delta is admitted as if each of its entries were measured (ru
     if (gossip_test::seeds(100).size() < 10) return;
     CHECK(shortcuts > 0);
     CHECK(refusals > 0);
+}
+
+TEST_CASE("the index stays right if the dot of a delta is cancelled while it is being accepted") {
+    using note = crdt::mv_register<int>;
+    note phone;
+    phone.assign({1}, 4);
+    gossip::document<note> hub(phone);
+    hub.fingerprint();
+
+    const note delta = phone.assign({1}, 5), removal = phone.clear({1});
+    hub.answer(hub.message(delta), [&](const note&) {
+        hub.merge(removal);
+        return true;
+    });
+    CHECK(hub.fingerprint() == gossip::document<note>(hub.state()).fingerprint());
+}
+
+TEST_CASE("a field that a delta lacks is no news, whatever its initialiser") {
+    settings phone{.theme = {}, .visits = {}};
+    phone.visits.increment({1});
+    gossip::document<settings> hub(phone);
+    hub.fingerprint();
+
+    const settings delta{.theme = {}, .visits = phone.visits.increment({1})};
+    hub.answer(hub.message(delta), [&](const settings& news) {
+        CHECK(news == delta);
+        return true;
+    });
+    CHECK(hub.state() == phone);
+    CHECK(hub.fingerprint() == gossip::document<settings>(phone).fingerprint());
 }
 
 } // namespace live_message_test

@@ -17,7 +17,7 @@ BUGS: dict[str, list[Edit]] = {
         "const auto gives_it =",
         "if (std::ranges::count(foreseen.changes, id, &merge_forecast::change::id) == 0) return;",
     ),
-    "outdated_forecast": instead(STATE, "foreseen.root == indexes_.root()", "true"),
+    "outdated_forecast": instead(STATE, "foreseen->revision != revision_", "false"),
     "new_key_not_located": instead(
         STATE, "std::none_of(foreseen.changes.begin(), foreseen.changes.end(), is_new)", "true"
     ),

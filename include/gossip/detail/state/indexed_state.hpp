@@ -46,7 +46,7 @@ struct merge_forecast {
         wire::digest old, now;
     };
     containers::column<change> changes = {};
-    wire::digest root = {}; ///< of the state when it was made
+    std::uint64_t revision = 0; ///< of the state when it was made
 };
 
 /// A state with the index of its entries.
@@ -72,6 +72,7 @@ public:
     void assign(State state) {
         const auto without_delta = watches.begin_change();
         recent.begin();
+        ++revision_;
         state_ = std::move(state);
         stale_ = true;
         context_.reset();
@@ -81,6 +82,7 @@ public:
         indexes_ = field_indexes<State>(hasher);
         indexes_.hold(); // a survey may still be reading it
         path_ = first_path(hasher);
+        ++revision_;
         stale_ = true;
     }
 
@@ -91,7 +93,7 @@ public:
 
     /// What merging the delta would change, in O(|δ| log n).
     merge_forecast foresee(const State& delta) const {
-        merge_forecast made{.root = indexes_.root()};
+        merge_forecast made{.revision = revision_};
         list_changes(delta, made.changes, false);
         return made;
     }
@@ -121,6 +123,7 @@ public:
         auto news = begin_change(context, known);
         received.begin();
         auto watched = watches.begin_change();
+        ++revision_;
         const bool grew =
             crdt::absorb(state_, context, &found); // the index is of live entries alone
         if (grew) context_.reset();
@@ -145,6 +148,7 @@ public:
     updated update(crdt::replica_id self, bool check, F&& f, Finish&& finish,
                    std::exception_ptr& thrown) {
         writer_ = self;
+        ++revision_;
         indexes_.suspend_if_due();
         containers::aside<State> before;
         if (check) before = state_;
@@ -322,16 +326,18 @@ private:
         };
         crdt::changes(state_, delta, indexes_.visitor(note), path_);
     }
-    /// Whether it still holds, and the locator has the keys of all its entries.
+    /// Whether the locator has the keys of all its entries.
     bool can_follow(const merge_forecast& foreseen) const {
         const auto is_new = [](const change& each) { return each.old.zero(); };
-        return indexes_.is_current() && foreseen.root == indexes_.root() &&
+        return indexes_.is_current() &&
                std::none_of(foreseen.changes.begin(), foreseen.changes.end(), is_new);
     }
 
     merged join(const State& delta, crdt::report& found, State* spent,
                 const merge_forecast* foreseen) {
         merged made;
+        if (foreseen != nullptr && foreseen->revision != revision_) foreseen = nullptr;
+        ++revision_;
         if (stale_) {
             made.grew = crdt::merge(state_, delta, found);
             if (made.grew) context_.reset();
@@ -457,6 +463,7 @@ private:
     mutable bool stale_ = false;
     mutable std::optional<wire::digest> context_;
     mutable std::uint64_t rebuilds_ = 0;
+    std::uint64_t revision_ = 0; ///< counts the calls that may have changed the state or its ids
 };
 
 } // namespace joinery::gossip::detail

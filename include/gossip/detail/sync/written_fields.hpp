@@ -12,14 +12,14 @@ bool is_unwritten(const S& value) {
     return value == bottom;
 }
 
-/// into = crdt::difference(value, known). Precondition: `into` is bottom.
+/// into = crdt::difference(value, known). The struct may have initialised a field of `into`.
 template <class S>
 void assign_difference(S& into, const S& value, const S& known) {
     if constexpr (wire::reflected<S>) {
         wire::for_each_field<S>([&]<class Field>(Field) {
             detail::assign_difference(Field::get(into), Field::get(value), Field::get(known));
         });
-    } else if (!detail::is_unwritten(value)) {
+    } else if (!detail::is_unwritten(value) || !detail::is_unwritten(into)) {
         into = crdt::difference(value, known);
     }
 }
@@ -37,14 +37,14 @@ bool may_have_dots(const S& value) {
     return any;
 }
 
-/// into = crdt::context(value). Precondition: `into` is bottom.
+/// into = crdt::context(value), likewise.
 template <class S>
 void assign_context(S& into, const S& value) {
     if constexpr (wire::reflected<S>) {
         wire::for_each_field<S>([&]<class Field>(Field) {
             detail::assign_context(Field::get(into), Field::get(value));
         });
-    } else if (detail::may_have_dots(value)) {
+    } else if (detail::may_have_dots(value) || !detail::is_unwritten(into)) {
         into = crdt::context(value);
     }
 }
