@@ -203,7 +203,34 @@ def text_line(peer: str) -> Line:
     return [worse_history(quantity, peer) for quantity in (*times, "saved bytes", "memory")]
 
 
+LIVE = ("lww_map", "or_map of registers", "g_counter")
+
+
+def in_a_document(call: str) -> Line:
+    row = "{} in a document: " + call + " instructions"
+    return each(row, LIVE, row + " over yrs")
+
+
+def new_keys(call: str) -> Line:
+    return [instructions(f"{name}, new keys", call) for name in COLLECTIONS.values()]
+
+
+def plain_counters(replicas: str, call: str) -> Line:
+    names = ("g_counter", "pn_counter", "version_vector")
+    return [instructions(f"{name} of {replicas} replicas", call) for name in names]
+
+
 CRDTS: Tables = {
+    "a document sends": in_a_document("send"),
+    "a document answers": in_a_document("answer"),
+    "two engines, both sides": each("{} through two engines: update instructions", LIVE),
+    "an update that adds a key": new_keys("update"),
+    "applying a new key": new_keys("apply"),
+    **{
+        f"an {call} among {replicas} replicas": plain_counters(replicas, call)
+        for call in ("update", "apply")
+        for replicas in ("3", "1,000")
+    },
     "one update": [instructions(name, "update") for name in COLLECTIONS.values()],
     "one apply": [instructions(name, "apply") for name in COLLECTIONS.values()],
     "`or_set`, crdts": large_line("`or_set`", "crdts"),
@@ -426,6 +453,10 @@ CHART: dict[str, dict[str, str | Figure]] = {
             for quantity in ("near merge", "load", "memory")
         },
     },
+    "A live update of an lww_map, beside yrs": {
+        f"instructions to {call}": f"lww_map in a document: {call} instructions over yrs"
+        for call in ("send", "answer")
+    },
     "A map of sets, beside yrs": {
         quantity: large("or_map of sets", quantity, "yrs")
         for quantity in ("update", "apply", "near merge", "load", "memory")
@@ -486,13 +517,21 @@ CHART: dict[str, dict[str, str | Figure]] = {
     },
 }
 
+
+def update_and_apply(collection: str) -> Line:
+    return [instructions(collection, call) for call in ("update", "apply")]
+
+
 README: Tables = {
-    "instructions to update": [instructions("lww_map", call) for call in ("update", "apply")],
+    "instructions to update an `or_set`": update_and_apply("or_set"),
+    "the same for an `lww_map`": update_and_apply("lww_map"),
+    "instructions for a sync server": ["lww_map in a document: answer instructions over yrs"],
+    "traffic to sync": fixed(0, "sync of 1000000, 5 changes: bytes"),
     "traffic to find 1,000 differences": fixed(0, "d1000 bytes"),
     "gossip traffic on 10 nodes": [BESIDE_GOSSIP["bytes on 10 nodes, against chitchat"]],
     "CPU time to count exactly once": [over_streams(STEADY)],
     "bytes per checkpoint": [INCREMENTAL],
-    "the same": [CHANGELOG],
+    "the same bytes": [CHANGELOG],
 }
 
 PAGES = {
