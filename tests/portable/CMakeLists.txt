@@ -70,6 +70,8 @@ list(FILTER golden EXCLUDE REGEX "/write[.]cpp$|_test[.]cpp$")
 test_program(golden ${golden})
 if(WIN32) # the names of one such unit overflow the assembler's string table
   set_target_properties(golden PROPERTIES UNITY_BUILD OFF)
+  # So do those of this file alone, unless small functions are inlined.
+  set_source_files_properties("${root}/tests/golden/causal.cpp" PROPERTIES COMPILE_OPTIONS -O1)
 endif()
 add_library(golden_cases OBJECT
   "${root}/tests/golden/golden_test.cpp" "${root}/tests/golden/attack_test.cpp"
