@@ -170,9 +170,9 @@ private:
     static void write_view(brief_writer& out, const crdt::detail::payload_view<P>& view) {
         write_item(out, *view.payload);
     }
-    template <class K, class Below>
-    static void write_view(brief_writer& out, const crdt::detail::keyed_view<K, Below>& view) {
-        if constexpr (std::same_as<Below, crdt::dot_set::view>) {
+    template <class K, class Rest>
+    static void write_view(brief_writer& out, const crdt::detail::keyed_view<K, Rest>& view) {
+        if constexpr (std::same_as<Rest, crdt::dot_set::view>) {
             write_item(out, *view.key);
         } else { // a table of one key, and that key's index
             out.u8(1);
