@@ -42,7 +42,7 @@ private:
         });
     }
 
-    /// False, and nothing is told, if it `leaves_long_keys` and meets one.
+    /// Returns false without calling f if `leaves_long_keys` is set and a key is long.
     template <class F>
     bool tell_by_entry(entry_id path, F& f, bool leaves_long_keys) const {
         containers::tree_map<entry_name<view>, added_dots<view>> named;
@@ -73,7 +73,7 @@ private:
             named, [&](auto f) { detail::for_dots_after(mine_, named, added, stays, f); });
     }
 
-    /// The same calls of f. False, and nothing is told, if equal keys have other bytes.
+    /// Makes the same calls of f. Returns false without any if equal keys have different bytes.
     template <class F>
     bool tell_by_key(entry_id path, F& f) const {
         names_by_key<Store> names;
