@@ -535,10 +535,8 @@ README: Tables = {
 }
 
 PAGES = {
-    "docs/performance.md": {
-        **(MERKLE | SYNC | GOSSIP | CRDTS | MOVES_AND_UNDO | COMPILING),
-        **(CHECKPOINTER | KEYED_STATE | CONSUMER),
-        **(JOBS | REPLICAS | SHARDS | OTHER_EXTRAS),
-    },
+    "docs/performance.md": MERKLE | SYNC | GOSSIP | CRDTS | MOVES_AND_UNDO | COMPILING,
+    "docs/checkpointer/performance.md": CHECKPOINTER | KEYED_STATE | CONSUMER,
+    "docs/extras/performance.md": JOBS | REPLICAS | SHARDS | OTHER_EXTRAS,
     "README.md": README,
 }

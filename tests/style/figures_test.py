@@ -11,7 +11,11 @@ import unittest
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-PAGES = ("README.md", "docs/performance.md", "docs/pictures/performance.svg")
+README = "README.md"
+CHECKPOINTER = "docs/checkpointer/performance.md"
+EXTRAS = "docs/extras/performance.md"
+PICTURE = "docs/pictures/performance.svg"
+PAGES = (README, "docs/performance.md", CHECKPOINTER, EXTRAS, PICTURE)
 
 
 def literals():
@@ -58,6 +62,9 @@ class Figures(unittest.TestCase):
         self.assertEqual(done.returncode, 0, done.stderr)
         return re.findall(r"^not measured: (.*)$", done.stdout, re.MULTILINE)
 
+    def text(self, page):
+        return (self.copy / page).read_text(encoding="utf-8")
+
     def test_each_figure_has_a_row_that_a_benchmark_names(self):
         names, pieces = self.chart({}), literals()
         self.assertTrue(names)
@@ -68,35 +75,40 @@ class Figures(unittest.TestCase):
         for page in PAGES:
             self.assertEqual((self.copy / page).read_bytes(), (ROOT / page).read_bytes(), page)
 
+    def test_every_page_is_filled(self):
+        self.chart(dict.fromkeys(self.chart({}), 7))
+        for page in PAGES:
+            self.assertNotEqual(self.text(page), (ROOT / page).read_text(encoding="utf-8"), page)
+
     def test_the_last_file_that_has_measured_a_row_counts(self):
         row = "bytes written, over Flink's changelog"
         everything = dict.fromkeys(self.chart({}), 7)
         self.assertEqual(self.chart(everything, {row: 1234}, {row: 0}), [])
-        for page in PAGES[:2]:
-            self.assertIn("changelog | 1,200 × |", (self.copy / page).read_text(encoding="utf-8"))
-        self.assertIn(">1,200 ×<", (self.copy / PAGES[2]).read_text(encoding="utf-8"))
+        for page in (README, CHECKPOINTER):
+            self.assertIn("changelog | 1,200 × |", self.text(page))
+        self.assertIn(">1,200 ×<", self.text(PICTURE))
 
     def test_one_row_redraws_only_its_bar(self):
-        before = (self.copy / PAGES[2]).read_text("utf-8").splitlines()
+        before = self.text(PICTURE).splitlines()
         self.chart({"Nexmark q5 over Flink": 1 / 1234})
-        after = (self.copy / PAGES[2]).read_text("utf-8").splitlines()
+        after = self.text(PICTURE).splitlines()
         _shape, number = [new for old, new in zip(before, after, strict=True) if old != new]
         self.assertIn(">1,200 ×<", number)
 
     def test_a_ratio_of_rates_is_shown_as_one_of_costs(self):
         self.chart(dict.fromkeys(self.chart({}), 1), {"Nexmark q5 over Flink": 4})
-        self.assertIn("against Flink | 0.25 × |", (self.copy / PAGES[1]).read_text("utf-8"))
-        self.assertIn(">0.25 ×<", (self.copy / PAGES[2]).read_text("utf-8"))
+        self.assertIn("against Flink | 0.25 × |", self.text(EXTRAS))
+        self.assertIn(">0.25 ×<", self.text(PICTURE))
 
     def test_a_ratio_is_that_of_the_figures_printed_beside_it(self):
         rate, delay = "a steady rate: records a CPU second", "a steady rate: p99 to visible output"
         ours = {f"{rate}, Joinery": 204, f"{delay}, Joinery": 1.04}
         theirs = {f"{rate}, Kafka Streams": 50.4, f"{delay}, Kafka Streams": 1.96}
         self.chart(ours | theirs)
-        page = (self.copy / PAGES[1]).read_text("utf-8")
+        page = self.text(CHECKPOINTER)
         self.assertIn("| 200 k | 50 k | 0.25 × |", page)
         self.assertIn("| 1.0 s | 2.0 s | 0.50 × |", page)
-        self.assertIn("Kafka Streams | 0.25 × |", (self.copy / PAGES[0]).read_text("utf-8"))
+        self.assertIn("Kafka Streams | 0.25 × |", self.text(README))
 
 
 if __name__ == "__main__":
