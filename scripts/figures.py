@@ -525,6 +525,7 @@ def update_and_apply(collection: str) -> Line:
 README: Tables = {
     "instructions to update an `or_set`": update_and_apply("or_set"),
     "the same for an `lww_map`": update_and_apply("lww_map"),
+    "memory of an `or_set`": [large("or_set", what, "crdts") for what in ("memory", "load")],
     "instructions for a sync server": ["lww_map in a document: answer instructions over yrs"],
     "traffic to sync": fixed(0, "sync of 1000000, 5 changes: bytes"),
     "traffic to find 1,000 differences": fixed(0, "d1000 bytes"),
