@@ -2,6 +2,7 @@
 cmake_minimum_required(VERSION 3.25)
 # Makes a test case of each C++ block of a page, named after the last heading before it, with the
 # fixture `surroundings`. With -DPROGRAMS=ON the blocks are the namespaces example_1, example_2, ...
+# With -DTOGETHER=ON they follow each other as they stand, as if pasted into one file.
 #
 # It takes the blocks of NAME. Blocks have the page's name, until a line `<!-- examples: cache -->`
 # gives those after it another. So the sections of a page can have different fixtures.
@@ -20,7 +21,9 @@ set(made "#pragma push_macro(\"assert\")\n#undef assert\n#define assert(...) CHE
 foreach(line IN LISTS lines)
   if(inside AND line STREQUAL "```")
     set(inside OFF)
-    string(APPEND made "}\n")
+    if(NOT TOGETHER)
+      string(APPEND made "}\n")
+    endif()
   elseif(inside)
     string(APPEND made "${line}\n")
   elseif(line MATCHES "^<!-- examples: (.*) -->$")
@@ -30,7 +33,7 @@ foreach(line IN LISTS lines)
     math(EXPR count "${count} + 1")
     if(PROGRAMS)
       string(APPEND made "namespace example_${count} {\n")
-    else()
+    elseif(NOT TOGETHER)
       string(APPEND made "TEST_CASE_FIXTURE(surroundings, \"${heading}\") {\n"
         "if (!can_run) { return; }\n")
     endif()
