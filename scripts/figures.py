@@ -63,7 +63,7 @@ def beside_negentropy(differences: int) -> list[str]:
 
 MERKLE: Tables = {
     **{f"{count:,} entries": session(count) for count in (8, 100, 1000, 10_000)},
-    "the probe before": ["in-sync bytes"],
+    "the opening probe": ["in-sync bytes"],
     "extra bytes for": ["d1000 with 1,200-byte frames, more bytes"],
     "memory of a `keyed_index`": [
         Figure(("index bytes per key beside position and id",), offset=16)
@@ -73,18 +73,19 @@ MERKLE: Tables = {
 }
 
 
-def sync(scene: str, traffic: str = "bytes", decimals: int = 0) -> Line:
-    line: list[str | Figure] = []
-    for row in each("sync of {}, " + scene, (100_000, 1_000_000)):
-        line += fixed(0, f"{row}: round trips") + fixed(decimals, f"{row}: {traffic}")
-        line.append(f"{row}: CPU")
-    return line
+def sync(entries: int, scene: str) -> Line:
+    row = f"sync of {entries}, {scene}: "
+    return [*fixed(0, row + "round trips", row + "bytes"), row + "CPU"]
+
+
+def first_sync(entries: int, direction: str) -> Line:
+    row = f"sync of {entries}, {direction}: "
+    return [*fixed(0, row + "round trips"), *fixed(1, row + "bytes over the state's"), row + "CPU"]
 
 
 def stored_sync(scene: str) -> Line:
-    rows = each("stored 10000, " + scene + "{}: round trips", ("", ", plain"))
-    traffic = each("stored 10000, " + scene + "{}: bytes", ("", ", plain"))
-    return fixed(0, rows[0], traffic[0], rows[1], traffic[1])
+    row = "stored 10000, " + scene
+    return fixed(0, *each(row + ": {}", ("round trips", "bytes"), row + ", plain: {}"))
 
 
 def stored_cost(name: str) -> Line:
@@ -92,20 +93,23 @@ def stored_cost(name: str) -> Line:
 
 
 SYNC: Tables = {
+    **{
+        f"{size} entries, {scene}": sync(entries, scene)
+        for size, entries in (("100,000", 100_000), ("a million", 1_000_000))
+        for scene in ("equal", "5 changes", "500 changes")
+    },
+    "downloading 100,000": first_sync(100_000, "download"),
+    "downloading a million": first_sync(1_000_000, "download"),
+    "uploading 100,000": first_sync(100_000, "upload"),
+    "uploading a million": first_sync(1_000_000, "upload"),
     "5 notes overwritten on the device": stored_sync("5 own changes"),
     "the same after 5,500 replica ids": stored_sync("5 after 5500 ids"),
     "5 notes overwritten on each side": stored_sync("5 on each side"),
     "an update, compactions included": stored_cost("an update over a plain one"),
     "opening after a compaction": stored_cost("opening over a plain one"),
-    "opening just before one": stored_cost("opening with the longest log"),
+    "opening just before": stored_cost("opening with the longest log"),
     "the same if it never syncs": stored_cost("opening with a full outbox"),
     "the pause for a compaction": stored_cost("the update that compacts"),
-    "already equal": sync("equal"),
-    "5 changes on each side": sync("5 changes"),
-    "500 changes on each side": sync("500 changes"),
-    "a first download": sync("download", "bytes over the state's", 1),
-    "a first upload": sync("upload", "bytes over the state's", 1),
-    "compiling a small program that syncs": each("a sync over two engines, {}", ("-O0", "-O2")),
 }
 
 ON_TEN = "sockets, 10 nodes: {}, JSON"
@@ -152,9 +156,9 @@ GOSSIP: Tables = {
     "900 values a second": across_zones("zones3-n24-r900", 200),
     "a member restarts every": across_zones("zones3-restarts", 200),
     "51 members in 17 zones": across_zones("zones17-n51", 200),
-    "the longest delay in a star of 20": fixed(0, "star-n20: delay_max, median"),
-    "the same in a star of 40": fixed(0, "star-n40: delay_max, median"),
-    "the same in a star of 20": fixed(0, "star-n20-lossy: delay_max, median"),
+    "a star of 20": fixed(0, "star-n20: delay_max, median"),
+    "a star of 40": fixed(0, "star-n40: delay_max, median"),
+    "the star of 20 with": fixed(0, "star-n20-lossy: delay_max, median"),
     "a join of 252 kB at 115,200": seconds_to_settle("serial-join"),
     "the same at 9,600": seconds_to_settle("serial-join-9600"),
     "four such joins": seconds_to_settle("thin-uplink-joins"),
@@ -233,15 +237,15 @@ CRDTS: Tables = {
     },
     "one update": [instructions(name, "update") for name in COLLECTIONS.values()],
     "one apply": [instructions(name, "apply") for name in COLLECTIONS.values()],
-    "`or_set`, crdts": large_line("`or_set`", "crdts"),
-    "`lww_map`, crdts": large_line("`lww_map`", "crdts"),
-    "`lww_map`, a plain": large_line("`lww_map`", "a hash map"),
-    "counters, crdts": large_line("counters", "crdts"),
-    "sets, yrs": large_line("sets", "yrs"),
-    "sets, Loro": large_line("sets", "Loro"),
-    "registers, crdts": large_line("registers", "crdts"),
-    "diamond-types": text_line("diamond-types"),
-    "Loro": text_line("Loro"),
+    "`or_set` to crdts": large_line("`or_set`", "crdts"),
+    "`lww_map` to crdts": large_line("`lww_map`", "crdts"),
+    "`lww_map` to a plain": large_line("`lww_map`", "a hash map"),
+    "counters to crdts": large_line("counters", "crdts"),
+    "sets to yrs": large_line("sets", "yrs"),
+    "sets to Loro": large_line("sets", "Loro"),
+    "registers to crdts": large_line("registers", "crdts"),
+    "`text` to diamond-types": text_line("diamond-types"),
+    "`text` to Loro": text_line("Loro"),
 }
 
 
@@ -281,6 +285,7 @@ COMPILING: Tables = {
     "the whole library": each("{}: CPU seconds of all archives", COMPILERS),
     "example 01": each("{} -O0: an edit of example 01, precompiled", ("clang++-16", "g++")),
     "example 23": each("{} -O0: an edit of example 23, precompiled", ("clang++-16", "g++")),
+    "a small program that syncs": each("a sync over two engines, {}", ("-O0", "-O2")),
 }
 
 STORES = ("SQLite", "PostgreSQL")
@@ -289,7 +294,7 @@ CHECKPOINTER: Tables = {
     "detected by the shuffle": each("{}: kill to commit, by the shuffle", (*STORES, "Flink")),
     "from the last stored": each("{}: stored to committed, p99, with the CAS", STORES),
     "a restore of 1 GB": each("{}: restore of 1 GB", STORES),
-    "that time against bare": costs(each("{}: restore rate of 1 GB, over bare reads", STORES)),
+    "that restore": costs(each("{}: restore rate of 1 GB, over bare reads", STORES)),
     "time per record with": costs(each("{}: the example with epochs, over none", STORES), 2),
 }
 
@@ -306,7 +311,7 @@ KEYED_STATE: Tables = {
     "bytes of heads": by_share("{} uniform: heads' bytes written, over changed"),
     "peak bytes stored": by_share("{} uniform: most bytes stored, over live"),
     "the same after erasing": by_share("{}: stored over live, after erasing 90 %"),
-    "bytes read at a join": by_share("{}: a join, bytes read over moved"),
+    "bytes read when": by_share("{}: a join, bytes read over moved"),
     "the pause for `seal`": by_share("{} uniform: seal, over that pause"),
     "CPU time of an update in memory": costs(
         by_share("{} uniform: update rate in memory, over a bare map")
@@ -317,21 +322,21 @@ KEYED_STATE: Tables = {
     "bytes written, against Flink's changelog": [CHANGELOG],
     "the longest of 40": [DURATION],
     "peak memory of one": ["6 GB on S3: that through a kill and a join"],
-    "stall after the kill": ["6 GB on S3: no commit after a kill"],
-    "stall at the join": ["6 GB on S3: no commit at a join"],
+    "time without a commit after": ["6 GB on S3: no commit after a kill"],
+    "time without a commit at": ["6 GB on S3: no commit at a join"],
 }
 
 RATE, DELAY = ": records a CPU second", ": p99 to visible output"
 STEADY = "a steady rate" + RATE
 BESIDE_STREAMS = {  # the beginning of the line, the label of the bar, and the row
-    "a backlog, in memory": ("CPU time, a backlog in memory", "a backlog in memory" + RATE),
+    "a backlog, with the": ("CPU time, a backlog in memory", "a backlog in memory" + RATE),
     "a backlog, with 10": ("CPU time, a backlog on RocksDB", "a backlog on RocksDB" + RATE),
     "a steady 50,000": ("CPU time, a steady rate", STEADY),
-    "p99 delay to visible": ("p99 delay", "a steady rate" + DELAY),
+    "at 50,000 records": ("p99 delay", "a steady rate" + DELAY),
     "with 128 partitions": ("p99 delay, 128 partitions", "rows in 128 partitions" + DELAY),
     "with commits every": ("p99 delay, commits every 100 ms", "an interval of 100 ms" + DELAY),
     "a worker's peak memory": ("peak memory", "100,000 keys in memory: peak memory"),
-    "from a kill to output": ("from a kill to output", "a million keys: kill to output"),
+    "from a kill until": ("from a kill to output", "a million keys: kill to output"),
     "in a rolling update": ("gap in a rolling update", "failover copies: gap in a rolling update"),
     "after a kill, median": ("gap after a kill", "failover copies: gap after a kill"),
 }
@@ -359,12 +364,12 @@ CONSUMER: Tables = {
     "CPU time with a counter": [
         cost("features: windows of a counter and a hyperloglog, over none")
     ],
-    "with a top list": [cost("features: with a top list and quantiles too, over none")],
-    "a query during a backlog": ["features: a query at the full rate, median"],
+    "the same with a top list": [cost("features: with a top list and quantiles too, over none")],
+    "median latency of a query": ["features: a query at the full rate, median"],
     "longest gap of a rolling": by_size("rolling update, longest gap"),
     "a new worker's time": by_size("admission over a cold join's gap"),
     "median gap of five": by_size("kill, median gap"),
-    "the longest of those five": by_size("kill, longest gap"),
+    "longest gap of those five": by_size("kill, longest gap"),
     "peak memory of a worker": by_size("kill, a survivor's peak memory"),
 }
 
@@ -398,10 +403,14 @@ INTERFACES = ("", ", shared_replica")
 UNORDERED = ", unordered_lww_map"
 TYPES = ("a set of 1,000", "a map of 1,000", "1,000 counters")
 REPLICAS: Tables = {
-    "CPU time of an update, 1,000": costs(each(UPDATES + "1,000 keys{}", (*INTERFACES, UNORDERED))),
-    "the same, 500,000 keys": costs(each(UPDATES + "500,000 keys{}", (*INTERFACES, UNORDERED))),
+    **{
+        f"CPU time of an update, {keys}": costs(
+            each(UPDATES + keys + "{}", (*INTERFACES, UNORDERED))
+        )
+        for keys in ("1,000 keys", "500,000 keys")
+    },
     "latency of `by::majority`": each(MAJORITY + "{}", INTERFACES),
-    "the same for `by::majority_stored`": each(STORED + "{}", INTERFACES),
+    "latency of `by::majority_stored`": each(STORED + "{}", INTERFACES),
     "memory per key": [MEMORY, MEMORY + UNORDERED],
     "CPU time per update": costs(each("over Pekko Distributed Data, {}", TYPES)),
     "bytes per update": each("bytes an update over Pekko, {}", TYPES[1:]),
@@ -411,11 +420,11 @@ VALKEY = "routed writes a CPU second, over Valkey "
 UNROUTED = cost("unrouted writes a CPU second, over Valkey with two disks")
 REDIS_CLUSTER = cost("writes a second, 5 processes, over Redis Cluster")
 SHARDS: Tables = {
-    "CPU time of a write through": [cost(VALKEY + "with two disks")],
-    "the same if Valkey's": [cost(VALKEY + "in pipelines of 256")],
+    "through a router, against pipelines of 16": [cost(VALKEY + "with two disks")],
+    "through a router, against pipelines of 256": [cost(VALKEY + "in pipelines of 256")],
     "without a router": [UNROUTED],
-    "time per write": [REDIS_CLUSTER],
-    "the same with `copies = 1`": [cost("the same with copies = 1, over Redis Cluster")],
+    "waiting for a majority": [REDIS_CLUSTER],
+    "with `copies = 1`": [cost("the same with copies = 1, over Redis Cluster")],
     "CPU time of an operation": ["CPU of an operation on 16 members, over 4"],
     "from a kill until that": ["from a kill until that member's shards take writes"],
 }
@@ -429,13 +438,13 @@ def time_added(codec: str) -> Line:
 
 OTHER_EXTRAS: Tables = {
     "a streaming job": ["kill to the next output"],
-    "growth of [presence]": ["presence: growth of the state for each killed run"],
-    "10,000 counters after": ["10,000 counters with that many ids, clean"],
-    "those counters if": ["10,000 counters with that many ids, 1 % crashes"],
+    "growth of the state": ["presence: growth of the state for each killed run"],
+    "encoded size of 10,000 counters": ["10,000 counters with that many ids, clean"],
+    "that size if": ["10,000 counters with that many ids, 1 % crashes"],
     "time that compression adds": time_added("compression"),
     "time that encryption adds": time_added("encryption"),
     **{
-        f"a failover of {store}": fixed(1, f"failover of {store}, until a write")
+        store: fixed(1, f"failover of {store}, until a write")
         for store in ("PostgreSQL", "Redis Sentinel", "Redis Cluster")
     },
 }
