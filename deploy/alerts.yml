@@ -280,7 +280,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: An input of a consumer has stopped
-          runbook: docs/checkpointer/runbook.md#an-input-has-stopped
+          runbook: docs/checkpointer/consumer-runbook.md#an-input-has-stopped
       - alert: JoineryOutputWaits
         expr: >-
           sum by (job) (joinery_job_undelivered_bytes
@@ -289,7 +289,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: The sink does not take a consumer's output
-          runbook: docs/checkpointer/runbook.md#output-waits-for-the-sink
+          runbook: docs/checkpointer/consumer-runbook.md#output-waits-for-the-sink
       - alert: JoineryConsumerLags
         expr: >-
           max by (job, topic, partition) (joinery_job_lag_offsets{topic!=""})
@@ -298,7 +298,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: A consumer falls further behind
-          runbook: docs/checkpointer/runbook.md#a-consumer-lags
+          runbook: docs/checkpointer/consumer-runbook.md#a-consumer-lags
       - alert: JoineryTimersWait
         expr: >-
           changes(min by (job, partition) (joinery_job_watermark_seconds{topic!=""})[30m:1m]) == 0
@@ -307,7 +307,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: A quiet topic holds back the timers of a consumer
-          runbook: docs/checkpointer/runbook.md#timers-do-not-fire
+          runbook: docs/checkpointer/consumer-runbook.md#timers-do-not-fire
       # Each worker counts for itself. increase() misses what it counts before its first scrape.
       # A series has gaps while scrapes fail, or while another worker has the partition.
       - alert: JoineryConsumerDeadLetters
@@ -320,4 +320,4 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: A consumer has new dead letters
-          runbook: docs/checkpointer/runbook.md#dead-letters
+          runbook: docs/checkpointer/consumer-runbook.md#dead-letters

@@ -6,7 +6,7 @@ Each transaction also commits how far the dead letters were read, as the offsets
 group. So a second run sends only newer ones, even after an error. A letter that lacks a part of its
 record is listed, and not sent.
 
-Needs `pip install confluent-kafka`. See docs/checkpointer/runbook.md#dead-letters.
+Needs `pip install confluent-kafka`. See docs/checkpointer/consumer-runbook.md#dead-letters.
 """
 
 import argparse

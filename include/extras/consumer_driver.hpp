@@ -48,7 +48,7 @@ class test_checkpoint {
 ///
 /// What a handler throws comes out of the call that ran it. The next call recovers and replays.
 ///
-/// Source     docs/checkpointer/consumer.md
+/// Source     docs/checkpointer/consumer-tests.md
 template <class Row, class Totals = std::monostate>
 class consumer_driver {
 public:

@@ -814,7 +814,7 @@ tests:
           - exp_labels: {job: joinery, topic: clicks, partition: "0", severity: critical}
             exp_annotations:
               summary: An input of a consumer has stopped
-              runbook: docs/checkpointer/runbook.md#an-input-has-stopped
+              runbook: docs/checkpointer/consumer-runbook.md#an-input-has-stopped
   - name: JoineryOutputWaits
     interval: 1m
     input_series:
@@ -832,7 +832,7 @@ tests:
           - exp_labels: {job: joinery, severity: critical}
             exp_annotations:
               summary: The sink does not take a consumer's output
-              runbook: docs/checkpointer/runbook.md#output-waits-for-the-sink
+              runbook: docs/checkpointer/consumer-runbook.md#output-waits-for-the-sink
   - name: JoineryConsumerLags
     interval: 1m
     input_series:
@@ -848,7 +848,7 @@ tests:
           - exp_labels: {job: joinery, topic: clicks, partition: "0", severity: warning}
             exp_annotations:
               summary: A consumer falls further behind
-              runbook: docs/checkpointer/runbook.md#a-consumer-lags
+              runbook: docs/checkpointer/consumer-runbook.md#a-consumer-lags
   - name: JoineryTimersWait
     interval: 1m
     input_series:
@@ -868,7 +868,7 @@ tests:
           - exp_labels: {job: joinery, partition: "0", severity: warning}
             exp_annotations:
               summary: A quiet topic holds back the timers of a consumer
-              runbook: docs/checkpointer/runbook.md#timers-do-not-fire
+              runbook: docs/checkpointer/consumer-runbook.md#timers-do-not-fire
   - name: JoineryConsumerDeadLetters
     interval: 1m
     input_series:
@@ -884,7 +884,7 @@ tests:
           - exp_labels: {job: joinery, topic: clicks, reason: bad, severity: warning}
             exp_annotations:
               summary: A consumer has new dead letters
-              runbook: docs/checkpointer/runbook.md#dead-letters
+              runbook: docs/checkpointer/consumer-runbook.md#dead-letters
       - {alertname: JoineryConsumerDeadLetters, eval_time: 25m, exp_alerts: []}
       - alertname: JoineryConsumerDeadLetters
         eval_time: 31m
@@ -892,7 +892,7 @@ tests:
           - exp_labels: {job: joinery, topic: clicks, reason: bad, severity: warning}
             exp_annotations:
               summary: A consumer has new dead letters
-              runbook: docs/checkpointer/runbook.md#dead-letters
+              runbook: docs/checkpointer/consumer-runbook.md#dead-letters
       - {alertname: JoineryConsumerDeadLetters, eval_time: 50m, exp_alerts: []}
   - name: JoineryConsumerDeadLetters takes no gap in a series for new letters
     interval: 1m
@@ -915,5 +915,5 @@ tests:
           - exp_labels: {job: joinery, topic: clicks, reason: future, severity: warning}
             exp_annotations:
               summary: A consumer has new dead letters
-              runbook: docs/checkpointer/runbook.md#dead-letters
+              runbook: docs/checkpointer/consumer-runbook.md#dead-letters
       - {alertname: JoineryConsumerDeadLetters, eval_time: 118m, exp_alerts: []}

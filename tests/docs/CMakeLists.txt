@@ -54,7 +54,7 @@ joinery_page(runtime host joinery::sodium joinery::zlib IN docs/extras/host.md)
 joinery_page(runtime aggregates PROGRAMS IN docs/extras/windows.md)
 joinery_page(runtime checkpointer joinery::sqlite IN docs/checkpointer/reference.md)
 joinery_page(runtime consumer joinery::kafka joinery::sqlite PROGRAMS IN docs/checkpointer/consumer.md)
-joinery_page(runtime consumer-tests PROGRAMS IN docs/checkpointer/consumer.md)
+joinery_page(runtime consumer-tests PROGRAMS IN docs/checkpointer/consumer-tests.md)
 if(TARGET joinery_docs_runtime)
   joinery_examples_of(consumer-totals docs/checkpointer/totals.md joinery_docs_runtime
     -DPROGRAMS=ON)

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Runs the example of docs/checkpointer/consumer.md that tests the job of totals.md.
+// Runs the example of docs/checkpointer/consumer-tests.md that tests the job of totals.md.
 #include <crdt/g_counter.hpp>
 #include <crdt/g_map.hpp>
 #include <crdt/hyperloglog.hpp>
