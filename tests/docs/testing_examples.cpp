@@ -25,7 +25,6 @@ struct cart {
 
 struct surroundings {
     bool can_run = true;
-    std::uint64_t seed = 1;
 };
 
 #if __has_include("testing_examples.inc")
