@@ -32,7 +32,6 @@ joinery_page(data cache joinery::sqlite IN docs/extras/databases.md)
 joinery_page(data coordination joinery::sqlite IN docs/extras/coordination.md)
 joinery_page(data types IN docs/core/types.md)
 joinery_page(data engine IN docs/core/engine.md)
-joinery_page(data merkle IN docs/core/merkle.md)
 joinery_page(data sync IN docs/core/sync.md)
 joinery_page(data testing IN docs/core/testing.md)
 joinery_page(data checkpoint)
@@ -68,7 +67,6 @@ joinery_page(runtime keyed-state joinery::sqlite PROGRAMS IN docs/checkpointer/k
 joinery_page(runtime logs joinery::zlib IN docs/extras/sources.md)
 joinery_page(runtime nats joinery::nats IN docs/extras/nats.md)
 joinery_page(runtime own-connector IN docs/extras/sources.md)
-joinery_page(runtime own-transport PROGRAMS IN docs/core/engine.md)
 joinery_page(runtime service joinery::sodium joinery_httplib PROGRAMS IN docs/extras/service.md)
 joinery_page(runtime sinks joinery::sqlite IN docs/extras/sinks.md)
 joinery_page(runtime time joinery::cctz IN docs/extras/formats.md)
@@ -89,6 +87,11 @@ joinery_first_program(first_board docs/core/boards.md)
 add_test(NAME docs.first_board COMMAND joinery_docs_first_board)
 set_tests_properties(docs.first_board PROPERTIES LABELS docs PASS_REGULAR_EXPRESSION "^done\ntodo\n$")
 
+joinery_first_program(first_merkle docs/core/merkle.md)
+add_test(NAME docs.first_merkle COMMAND joinery_docs_first_merkle)
+set_tests_properties(docs.first_merkle PROPERTIES LABELS docs PASS_REGULAR_EXPRESSION
+  "^paris: baguette = 2\nparis: product-7 = 100\ntokyo: matcha = 9\ntokyo: product-7 = 80\n$")
+
 joinery_first_program(first_sync docs/core/sync.md)
 add_test(NAME docs.first_sync COMMAND bash "${CMAKE_CURRENT_SOURCE_DIR}/first_sync.sh"
   $<TARGET_FILE:joinery_docs_first_sync>)
@@ -99,6 +102,16 @@ set_tests_properties(docs.diagrams PROPERTIES LABELS docs)
 
 if(JOINERY_CI)
   return()
+endif()
+
+joinery_first_program(first_engine docs/core/engine.md)
+find_package(Python3 3.10 COMPONENTS Interpreter)
+if(Python3_FOUND)
+  add_test(NAME docs.first_engine COMMAND "${Python3_EXECUTABLE}" -B
+    "${CMAKE_CURRENT_SOURCE_DIR}/first_engine.py" $<TARGET_FILE:joinery_docs_first_engine>)
+  set_tests_properties(docs.first_engine PROPERTIES LABELS docs)
+else()
+  joinery_skip(docs.first_engine "it needs Python 3.10")
 endif()
 
 # The site, as scripts/docs writes it, where its tools are installed.
