@@ -21,6 +21,7 @@
 #include <functional>
 #include <string_view>
 #include <tuple>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
@@ -40,6 +41,10 @@ struct map_access;
 /// Source     Baquero et al. 2017, composition of state-based CRDTs.
 template <class K, class L>
 class g_map {
+    static_assert(wire::reflected<L> || detail::has_merge<L>,
+                  "the values of a g_map are CRDTs: for plain values, take crdt::lww_map<K, V>. "
+                  "For a struct of CRDTs, name its members with BOOST_HANA_DEFINE_STRUCT from "
+                  "<joinery/crdt/struct.hpp>");
     static_assert(element<detail::checked<K>> && join_semilattice<checked_lattice<L>>);
 
 public:
@@ -55,6 +60,9 @@ public:
     /// Precondition: f does not change the map.
     template <class F>
     g_map update(replica_id self, const K& key, F f) {
+        // Unlike or_map, this takes any result that converts to L.
+        static_assert(!std::is_void_v<decltype(f(std::declval<L&>(), self))>,
+                      "f returns the delta of the value's mutator");
         // First all that could fail afterwards.
         g_map delta;
         const auto at = values_.seek(key);

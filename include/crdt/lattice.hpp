@@ -82,10 +82,15 @@ struct merge_fn {
                              }) {
             return a.merge(b, found);
         } else {
+            // Not lattice_check, which also demands operator==.
             static_assert(
                 requires {
                     { a.merge(b) } -> std::same_as<bool>;
-                }, "not a lattice: no `bool merge(const L&)`; is a struct field no CRDT?");
+                },
+                "this type or struct member is no CRDT: name the members of a struct of CRDTs with "
+                "BOOST_HANA_DEFINE_STRUCT from <joinery/crdt/struct.hpp>, and put a plain value "
+                "into a register, such as crdt::lww_register<T>. A CRDT of your own needs `bool "
+                "merge(const T&)`");
             return a.merge(b);
         }
     }

@@ -2,21 +2,32 @@
 # What the compiler says to mistakes, and to what only looks like one.
 set(check "${CMAKE_CXX_COMPILER}" -std=c++20 -fsyntax-only "-I${PROJECT_SOURCE_DIR}/include")
 
-foreach(file macros qt_macros right)
+foreach(file macros qt_macros right right_updates)
   add_test(NAME misuse.${file} COMMAND ${check} "${CMAKE_CURRENT_SOURCE_DIR}/${file}.cpp")
 endforeach()
 
-# joinery_misuse(<file> <words> [<option>...]): the first error has these words.
-function(joinery_misuse file words)
+# joinery_misuse(<file>[.<variant>] <words> [<option>...]): the first error has these words.
+function(joinery_misuse name words)
+  cmake_path(GET name STEM file)
   list(JOIN check "|" compile)
   list(JOIN ARGN "|" options)
-  add_test(NAME misuse.${file} COMMAND "${CMAKE_COMMAND}" "-DWORDS=${words}"
+  add_test(NAME misuse.${name} COMMAND "${CMAKE_COMMAND}" "-DWORDS=${words}"
     "-DCOMPILE=${compile}|${CMAKE_CURRENT_SOURCE_DIR}/${file}.cpp|${options}"
     -P "${CMAKE_CURRENT_SOURCE_DIR}/first_error.cmake")
 endfunction()
 
+foreach(document document stored_document)
+  joinery_misuse(document_no_equality.${document} "has no operator==: add to it"
+    -DDOCUMENT=${document})
+  joinery_misuse(document_plain_member.${document} "put a plain value into a register"
+    -DDOCUMENT=${document})
+endforeach()
 joinery_misuse(left_out_base "is missing in its BOOST_HANA macro")
 joinery_misuse(left_out_member "is missing in its BOOST_HANA macro")
+joinery_misuse(map_no_delta "f returns the delta of the value")
+joinery_misuse(map_plain_value "for plain values, take crdt::lww_map")
+joinery_misuse(merge_plain_member "put a plain value into a register")
+joinery_misuse(merge_plain_struct "DEFINE_STRUCT from <joinery/crdt/struct.hpp>")
 joinery_misuse(merging_value "cannot merge CRDTs: take crdt::g_map")
 joinery_misuse(multimap "use std::map<K, std::vector<V>>")
 joinery_misuse(no_delta "returns the delta of its one change")
