@@ -69,6 +69,9 @@ else()
   joinery_skip(package.main_job "it needs Asio and zlib")
 endif()
 
+add_test(NAME package.vendored COMMAND sh "${here}/vendored.sh" "${CMAKE_CXX_COMPILER}"
+  "${PROJECT_SOURCE_DIR}" "${build}/vendored")
+
 set(conan "${PROJECT_SOURCE_DIR}/build/conan")
 if(EXISTS "${conan}/bin/conan")
   add_test(NAME package.conan COMMAND sh "${here}/conan.sh" "${conan}/bin/conan"
@@ -87,5 +90,5 @@ set_tests_properties(package.old_names_warned PROPERTIES
 
 get_property(tests DIRECTORY PROPERTY TESTS)
 set_tests_properties(${tests} PROPERTIES LABELS package TIMEOUT 600)
-list(REMOVE_ITEM tests package.install package.old_names package.old_names_warned)
+list(REMOVE_ITEM tests package.install package.old_names package.old_names_warned package.vendored)
 set_tests_properties(${tests} PROPERTIES FIXTURES_REQUIRED joinery_installed)
