@@ -32,6 +32,7 @@ joinery_page(data cache joinery::sqlite IN docs/extras/databases.md)
 joinery_page(data coordination joinery::sqlite IN docs/extras/coordination.md)
 joinery_page(data types IN docs/core/types.md)
 joinery_page(data engine IN docs/core/engine.md)
+joinery_page(data lease PROGRAMS IN docs/core/lease.md)
 joinery_page(data sync IN docs/core/sync.md)
 joinery_page(data testing IN docs/core/testing.md)
 joinery_page(data checkpoint)
@@ -70,7 +71,7 @@ joinery_page(runtime own-connector IN docs/extras/sources.md)
 joinery_page(runtime service joinery::sodium joinery_httplib PROGRAMS IN docs/extras/service.md)
 joinery_page(runtime sinks joinery::sqlite IN docs/extras/sinks.md)
 joinery_page(runtime time joinery::cctz IN docs/extras/formats.md)
-joinery_page(runtime watches IN docs/core/engine.md)
+joinery_page(runtime watches IN docs/core/watches.md)
 
 # joinery_first_program(<name> <page>): builds the page's first block as joinery_docs_<name>, exactly
 # as it stands: no fixture can lend it a name or a header.

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 // The fixture for the blocks of docs/core/sync.md that follow its first program.
+#include "lease_examples.hpp"
 #include "own_folder.hpp"
 
 #include <cstddef>
 #include <cstdint>
-#include <optional>
 #include <random>
 #include <string>
 #include <vector>
@@ -21,18 +21,13 @@ namespace sync_examples {
 namespace crdt = joinery::crdt;
 namespace gossip = joinery::gossip;
 namespace storage = joinery::storage;
+namespace wire = joinery::wire;
 
 using list = crdt::or_set<std::string>;
 using note_map = crdt::or_map<std::string, crdt::mv_register<std::string>>;
 struct notebook {
     BOOST_HANA_DEFINE_STRUCT(notebook, (note_map, notes), (crdt::or_set<std::string>, tags));
     bool operator==(const notebook&) const = default;
-};
-
-struct stored_file {
-    notebook state;
-    std::uint64_t incarnation = 0;
-    std::uint64_t token = 0;
 };
 
 /// A server with the protected note "rules", and two devices.
@@ -43,11 +38,10 @@ struct surroundings : docs_test::own_folder {
     document server{storage::file_backend{"server"}, gossip::test_seed{1}};
     document doc{storage::file_backend{"phone"}, gossip::test_seed{2}};
     document laptop{storage::file_backend{"laptop"}, gossip::test_seed{3}};
-    bytes body; ///< erases that note
+    bytes body;    ///< erases that note
+    bytes message; ///< a live one, which adds the tag "urgent"
     bool is_admin = false;
     int refusals_told = 0;
-    std::optional<std::uint64_t> stored_token;
-    stored_file on_disk;
 
     surroundings() {
         const auto assign = [](auto& note, auto id) { return note.assign(id, "be kind"); };
@@ -55,31 +49,35 @@ struct surroundings : docs_test::own_folder {
             return notes.update(id, "rules", assign);
         }));
         body = doc.message({note_map(doc.state().notes).erase({1}, "rules"), {}});
+        message = doc.message({{}, list().add({2}, "urgent")});
+        lease_examples::disk = {};
     }
     ~surroundings() {
         CHECK(server.state().notes.contains("rules"));
         CHECK(refusals_told == (is("Refused updates") ? 1 : 0));
+        CHECK(laptop.state().tags.contains("urgent") == is("Live updates"));
         if (!is("Storing it yourself")) return;
         CHECK(server.state().tags.contains("tea"));
-        CHECK(on_disk.state == server.state());
-        CHECK(on_disk.incarnation != 0);
-        CHECK(stored_token == on_disk.token);
+        CHECK(lease_examples::has_clean_save_of(wire::encode(server.state())));
     }
 
     static bool accept_changes(const notebook& news) { return news.notes == note_map{}; }
     bytes post(const bytes& request) { return server.answer(request, accept_changes); }
     void tell_user(const std::string& key) { refusals_told += key == "rules" ? 1 : 0; }
-
-    stored_file load_file() const { return on_disk; }
-    void store_file(const stored_file& file) { on_disk = file; }
-    std::optional<std::uint64_t> load_token() const { return stored_token; }
-    void store_token(std::optional<std::uint64_t> token) { stored_token = token; }
+    void send_live(const bytes& live) {
+        CHECK(gossip::reply_status(post(live)) == gossip::sync_status::done);
+        send_to_other_clients(live);
+    }
+    void send_to_other_clients(const bytes& live) { laptop.answer(live); }
 };
 
 // One block declares the document that the others take from the fixture.
 #pragma GCC diagnostic push
 #pragma GCC diagnostic ignored "-Wshadow"
 #if __has_include("sync_examples.inc")
+using lease_examples::begin_run;
+using lease_examples::save;
+using lease_examples::state_file;
 #include "sync_examples.inc"
 #endif
 #pragma GCC diagnostic pop

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The fixture for the watch of docs/core/engine.md.
+// The fixture for the examples of docs/core/watches.md.
 #include "own_folder.hpp"
 
 #include <cstdint>
@@ -11,13 +11,22 @@
 
 namespace watches_examples {
 
+namespace crdt = joinery::crdt;
+namespace gossip = joinery::gossip;
+
 struct service {
-    BOOST_HANA_DEFINE_STRUCT(service, (joinery::crdt::lww_map<std::string, std::string>, flags));
+    BOOST_HANA_DEFINE_STRUCT(service, (crdt::lww_map<std::string, std::string>, flags));
     bool operator==(const service&) const = default;
 };
 
 struct surroundings : docs_test::own_folder {
-    joinery::gossip::engine<service> engine{{.name = "anna"}, 1};
+    surroundings() {
+        engine.update(&service::flags, [&](auto& flags, auto self) {
+            return flags.put(self, engine.next_stamp(wall_ms), "alpha", "off");
+        });
+    }
+
+    gossip::engine<service> engine{{.name = "anna"}, 1};
     std::uint64_t wall_ms = 1'700'000'000'000;
 };
 
