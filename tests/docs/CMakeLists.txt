@@ -73,6 +73,8 @@ joinery_page(runtime sinks joinery::sqlite IN docs/extras/sinks.md)
 joinery_page(runtime time joinery::cctz IN docs/extras/formats.md)
 joinery_page(runtime watches IN docs/core/watches.md)
 
+add_subdirectory(models)
+
 # joinery_first_program(<name> <page>): builds the page's first block as joinery_docs_<name>, exactly
 # as it stands: no fixture can lend it a name or a header.
 function(joinery_first_program name page)
