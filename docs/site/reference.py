@@ -1,180 +1,146 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A page for each public header, from what Doxygen has read: its types and functions, with their
-comments."""
+"""Writes the reference as Markdown: a page for each public header, an index for each module, and
+the links between those and the manual."""
+import collections
+import itertools
+import pathlib
+import posixpath
 import re
-import textwrap
-import xml.etree.ElementTree as ElementTree
 
-members = ("typedef", "enum", "variable", "function", "define")
+import manual
+from api import Header, Member, Type
+from markup import code, escaped, slug, unescaped
 
-# What every CRDT has for the engine; crdt/entries.hpp describes it once.
-replication = set("""for_each_entry touched changes cancelled fragment held answer context_part
-    removes split renamed footprint explains extend_delta merge_packed widens fields_of own_entries
-    write read store""".split())
-
-# The public header for names that stand in one of detail/.
-homes = {
-    "crdt/detail/causal/dot_set.hpp": "crdt/dot_store.hpp",
-    "crdt/detail/value/element.hpp": "crdt/lattice.hpp",
-    "crdt/detail/sequence/text_reading.hpp": "crdt/text.hpp",
-}
+LONG_EXAMPLE = 30  # lines; a longer one follows the members
 
 
-def text_of(node):
-    """Paragraphs of a comment as Markdown."""
-    if node is None:
-        return ""
-    tail = node.tail or ""
-    if node.tag == "computeroutput":
-        return f"`{''.join(node.itertext())}`{tail}"
-    if node.tag == "verbatim":
-        return f"\n\n```cpp\n{node.text.strip(chr(10))}\n```\n\n{tail}"
-    inner = escaped(node.text) + "".join(text_of(each) for each in node)
-    if node.tag == "title":
-        return f"**{inner.strip()}** "
-    if node.tag == "simplesect":
-        return f"\n\n{inner.strip()}\n\n{tail.strip()}"
-    if node.tag == "listitem":
-        return f"\n- {inner.strip()}"
-    if node.tag == "ndash":
-        return f"–{escaped(tail)}"
-    if node.tag == "para":
-        return f"{inner.strip()}\n\n"
-    return inner + escaped(tail)
+def page_of(header: Header) -> str:
+    return f"reference/{header.path}.md"
 
 
-def escaped(text):
-    return re.sub(r"([*_<>\\`\[\]])", r"\\\1", re.sub(r"\s+", " ", text or ""))
+def link(text: str, source: str, target: str) -> str:
+    """A link from one page to another. Both paths begin at the root of the site."""
+    return f"[{text}]({posixpath.relpath(target, posixpath.dirname(source))})"
 
 
-def unescaped(text):
-    return re.sub(r"\\(.)", r"\1", text)
+def entry(declarations: str, text: str = "") -> str:
+    """Declarations and their text, in a box that site.css lays out."""
+    return f"````{{container}} member\n{code(declarations)}{text}\n````\n\n"
 
 
-def comment(node):
-    both = text_of(node.find("briefdescription")) + text_of(node.find("detaileddescription"))
-    return re.sub(r"\n{3,}", "\n\n", both).strip()
+def is_compact(member: Member) -> bool:
+    """Members without text share one block, and so do variables with a short one."""
+    is_short = len(member.declaration + member.text) < 95 and "\n" not in member.text
+    return not member.text or (member.kind == "variable" and is_short)
 
 
-def plain(node):
-    text = "" if node is None else re.sub(r"\s+", " ", "".join(node.itertext())).strip()
-    text = re.sub(r"(?<=[\w>]) ([&*]+)(?=\w|$)", r"\1 ", text)
-    text = re.sub(r"(\d) '(\d)", r"\1'\2", text)  # Doxygen takes 10'000 for a character
-    return text.replace("< ", "<").replace(" >", ">")
-
-
-def template(node):
-    parameters = node.find("templateparamlist")
-    if parameters is None:
-        return ""
-    each = [" ".join(filter(None, (plain(p.find("type")), p.findtext("declname")))) +
-            (f" = {plain(p.find('defval'))}" if p.find("defval") is not None else "")
-            for p in parameters]
-    return f"template <{', '.join(each)}>\n"
-
-
-def signature(member):
-    kind, name = member.get("kind"), member.findtext("name")
-    if kind == "define":
-        given = [p.findtext("defname") for p in member.findall("param")]
-        return f"#define {name}" + (f"({', '.join(given)})" if given else "")
-    if kind == "enum":
-        values = ", ".join(each.findtext("name") for each in member.findall("enumvalue"))
-        return textwrap.fill(f"enum class {name} {{ {values} }};", 90, subsequent_indent="    ")
-    if kind == "typedef":
-        return f"{template(member)}using {name} = {plain(member.find('type'))};"
-    static = "static " if member.get("static") == "yes" and "static" not in plain(
-        member.find("type")) else ""
-    first = f"{template(member)}{static}{plain(member.find('type'))} {name}".replace("\n ", "\n")
-    if kind == "function":
-        return f"{first.strip()}{plain(member.find('argsstring'))};"
-    initial = plain(member.find("initializer"))
-    return f"{first.strip()}{' ' + initial if 0 < len(initial) < 40 else ''};"
-
-
-def listed(all_members):
-    """Members without a comment stand in one block, and so do variables with a short one."""
-    out, block = "", []
-    for member in all_members:
-        said = comment(member)
-        values = "".join(f"- `{each.findtext('name')}`: {comment(each)}\n"
-                         for each in member.findall("enumvalue") if comment(each))
-        if member.get("kind") == "variable" and len(said) < 60 and "\n" not in said:
-            block.append(signature(member) + (f" // {unescaped(said)}" if said else ""))
-        elif said or values:
-            out += code(block) + code([signature(member)]) + f"{said}\n\n{values}\n"
-            block = []
+def listed(members: list[Member]) -> str:
+    text = ""
+    for compact, run in itertools.groupby(members, is_compact):
+        if compact:
+            text += entry("\n".join(
+                each.declaration + (f" // {unescaped(each.text)}" if each.text else "")
+                for each in run))
         else:
-            block.append(signature(member))
-    return out + code(block)
+            text += "".join(entry(each.declaration, each.text) for each in run)
+    return text
 
 
-def code(lines):
-    return "```cpp\n" + "\n".join(lines) + "\n```\n\n" if lines else ""
+def example_part(example: str) -> str:
+    """An example, and the names that the manual's page explains only once, at its top."""
+    notes = []
+    if "int main(" not in example:
+        if ids := sorted(set(re.findall(r"\(([ab])[,)]", example))):
+            notes.append("`a` and `b` are replica ids." if len(ids) > 1
+                         else f"`{ids[0]}` is a replica id.")
+        if "meet(" in example:
+            notes.append("`meet(x, y)` calls `crdt::merge` both ways.")
+    return f"### Example\n\n{code(example)}{' '.join(notes)}\n\n"
 
 
-def public_members(compound, classes):
-    """Those of a class, and those that it inherits from classes of detail/."""
-    own = [m for m in compound.iter("memberdef") if m.get("prot") == "public"
-           and m.get("kind") in members and not m.findtext("name").startswith("schema_")]
-    for base in compound.findall("basecompoundref"):
-        name = plain(base).partition("<")[0].rpartition("::")[2]
-        if base.get("prot") != "public" or not re.search(r"detail|^causal", plain(base)):
-            continue
-        module = compound.findtext("compoundname").split("::")[1]
-        found = classes.get(f"joinery::{module}::detail::{name}")
-        if found is not None and found is not compound and not name.endswith("_store"):
-            shown = set(map(signature, own))
-            own += [m for m in public_members(found, classes)
-                    if m.findtext("name") != name and signature(m) not in shown]
-    return own
+def free_part(header: Header) -> str:
+    text = "## Functions and names\n\n" if header.types and header.free else ""
+    if objects := [f"`{each.name}`" for each in header.free if each.kind == "call"]:
+        text += f"Declared as function objects, and shown here as calls: {', '.join(objects)}.\n\n"
+    return text + listed(header.free)
 
 
-def described(compound, classes):
-    """A class or a concept."""
-    name = re.sub(r"^joinery::(\w+::)?", "", compound.findtext("compoundname"))
-    kind = compound.get("kind")
-    if kind == "concept":
-        given = plain(compound.find("initializer")).partition("concept ")[0]
-        return f"## {name}\n\n{code([f'{given}concept {name};'])}{comment(compound)}\n\n"
-    public = public_members(compound, classes)
-    if any(m.findtext("name") in ("for_each_entry", "explains") for m in public):
-        public = [m for m in public if m.findtext("name") not in replication]
-    return (f"## {name}\n\n{code([template(compound) + f'{kind} {name};'])}{comment(compound)}\n\n"
-            + listed(public))
+def summary(header: Header) -> str:
+    """The first sentence about the type that a header is named after, if it has one."""
+    text = next((each.text for each in header.types if each.name == header.stem), "")
+    is_labelled = text.startswith("**")
+    return "" if is_labelled else re.split(r"(?<=\.)\s|\n", text)[0]
 
 
-def pages(folder):
-    """The text of each header's page, by the header's path."""
-    kinds = {"class", "struct", "concept", "namespace", "file"}
-    everything = [ElementTree.parse(folder / (entry.get("refid") + ".xml")).getroot()[0]
-                  for entry in ElementTree.parse(folder / "index.xml").getroot().iter("compound")
-                  if entry.get("kind") in kinds]
-    classes = {each.findtext("compoundname"): each for each in everything}
-    headers = {}
+class Reference:
+    def __init__(self, root: pathlib.Path, headers: list[Header]) -> None:
+        self.root = root
+        self.headers = headers
+        self.modules = sorted({each.module for each in headers})
+        book = manual.Manual(root)
+        self.sections = {(header.path, each.name): book.sections_of(each)
+                         for header in headers for each in header.types}
 
-    def add(node, column):
-        file = node.find("location").get("file")
-        file = homes.get(file, file)
-        if "/detail/" not in file:
-            headers.setdefault(file, ([], []))[column].append(node)
+    def index_of(self, module: str) -> str:
+        """The page that lists a module's headers: its README, if it has one."""
+        readme = f"include/{module}/README.md"
+        return readme if (self.root / readme).is_file() else f"reference/{module}.md"
 
-    for compound in everything:
-        if "::detail" in compound.findtext("compoundname") or compound.get("prot") == "private":
-            continue
-        if compound.get("kind") in ("namespace", "file"):
-            for member in compound.findall("sectiondef/memberdef"):
-                if member.get("kind") in members:
-                    add(member, 1)
-        else:
-            add(compound, 0)
-    texts = {}
-    for file, (compounds, free) in headers.items():
-        compounds.sort(key=lambda each: int(each.find("location").get("line")))
-        free.sort(key=lambda each: int(each.find("location").get("line")))
-        name = file.rpartition("/")[2].removesuffix(".hpp")
-        texts[file] = (f"# {name}\n\n{code([f'#include <joinery/{file}>'])}"
-                       + "".join(described(each, classes) for each in compounds)
-                       + ("## Functions and names\n\n" if compounds and free else "")
-                       + listed(free))
-    return texts
+    def type_part(self, header: Header, subject: Type) -> str:
+        text = f"## {escaped(subject.name)}\n\n{code(subject.declaration)}{subject.text}\n\n"
+        sections = self.sections[header.path, subject.name]
+        if sections:
+            links = [link(each.title if each.line == 0 else f"{each.title}: {each.heading}",
+                          page_of(header), f"{each.page}#{each.anchor}") for each in sections]
+            text += f"**In the manual:** {' · '.join(links)}\n\n"
+        example = manual.example_of(subject, sections)
+        if not example:
+            return text + listed(subject.members)
+        members = f"### Members\n\n{listed(subject.members)}"
+        if example.count("\n") > LONG_EXAMPLE:
+            return text + members + example_part(example)
+        return text + example_part(example) + members
+
+    def header_page(self, header: Header) -> str:
+        """The type that the header is named after comes first."""
+        types = sorted(header.types, key=lambda each: each.name.partition("::")[0] != header.stem)
+        index = link(f"All headers of `{header.module}`", page_of(header),
+                     self.index_of(header.module))
+        return (f"# {header.path}\n\n{code(f'#include <joinery/{header.path}>')}{index}\n\n"
+                + "".join(self.type_part(header, each) for each in types) + free_part(header))
+
+    def module_index(self, module: str, readme: str = "") -> str:
+        """A module's README with links to its headers, and then a list of the headers it lacks."""
+        page = self.index_of(module)
+        text = readme or f"# The headers of `{module}`\n"
+        rest = ""
+        for header in (each for each in self.headers if each.module == module):
+            name = f"`{header.path.removeprefix(f'{module}/')}`"
+            linked = link(name, page, page_of(header))
+            text, count = re.subn(rf"(?<!\[){re.escape(name)}", linked, text)
+            if count == 0:
+                rest += f"- {linked}: {summary(header)}".removesuffix(": ") + "\n"
+        return text + ("\n## Further headers\n" if readme and rest else "") + f"\n{rest}"
+
+    def pages(self) -> dict[str, str]:
+        """The pages that have no file in the repository, by their path."""
+        pages = {page_of(each): self.header_page(each) for each in self.headers}
+        for module in self.modules:
+            if self.index_of(module).startswith("reference/"):
+                pages[self.index_of(module)] = self.module_index(module)
+        return pages
+
+    def linked(self, page: str, text: str) -> str:
+        """A page of the repository, with its links to the reference added."""
+        for module in self.modules:
+            if page == self.index_of(module):
+                return self.module_index(module, text)
+        links = collections.defaultdict(list)
+        for (path, name), sections in self.sections.items():
+            for section in (each for each in sections if each.page == page):
+                target = f"reference/{path}.md#{slug(name)}"
+                links[section.line].append(link(f"`{name}`", page, target))
+        lines = text.split("\n")
+        for number, each in links.items():
+            lines[number] += f"\n\n```{{container}} to-reference\nReference: {', '.join(each)}\n```"
+        return "\n".join(lines)
