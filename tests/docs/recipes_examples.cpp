@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The longer examples of docs/core/types.md.
+// The longer examples of docs/core/types.md and docs/core/maps.md.
 #include <crdt.hpp>
 
 #include <cstdint>

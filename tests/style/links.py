@@ -15,7 +15,8 @@ ROOT = Path(__file__).resolve().parents[2]
 FOLDERS = "bench bindings cmake deploy docs examples include scripts tests"
 LINK = re.compile(r"\]\(([\w./-]*)(?:#([\w-]+))?\)")
 PATH = re.compile(r"(?<![\w/])(docs/[\w/-]+\.md)(?:#([\w-]+))?")
-CODE = re.compile(r"^ *```.*?^ *```|`[^`\n]*\]\([^`\n]*`", re.MULTILINE | re.DOTALL)
+FENCED = re.compile(r"^ *```.*?^ *```", re.MULTILINE | re.DOTALL)
+INLINE = re.compile(r"`[^`\n]*`")
 
 
 def files():
@@ -29,7 +30,7 @@ def files():
 @functools.cache
 def anchors(page):
     """Those that GitHub and the site give to headings, except for repeated headings."""
-    headings = re.findall(r"^#+ (.*)$", CODE.sub("", page.read_text("utf-8")), re.MULTILINE)
+    headings = re.findall(r"^#+ (.*)$", FENCED.sub("", page.read_text("utf-8")), re.MULTILINE)
     return {re.sub(r"[^\w -]", "", heading.lower()).replace(" ", "-") for heading in headings}
 
 
@@ -37,7 +38,7 @@ def references(path):
     """Each is a file, and a heading in it or nothing."""
     text = path.read_text("utf-8", errors="replace")
     if path.suffix == ".md":
-        for name, anchor in LINK.findall(CODE.sub("", text)):
+        for name, anchor in LINK.findall(INLINE.sub("", FENCED.sub("", text))):
             yield (path.parent / name if name else path), anchor
     if path.name != "CHANGELOG.md":  # it lists the paths of earlier releases
         for name, anchor in PATH.findall(text):

@@ -184,7 +184,7 @@ inline std::unique_ptr<process> launch(bool is_old, const app& stored) {
     return std::make_unique<typed_process<app>>(stored);
 }
 
-/// Keeps its replica id as "Restarts and restored devices" of docs/core/sync.md says.
+/// Keeps its replica id with a lease, as in docs/core/lease.md.
 struct device {
     struct state_file {
         std::uint64_t incarnation = 0;
