@@ -66,11 +66,6 @@ def is_listed(node: Element) -> bool:
     return node.get("kind") in ("typedef", "enum", "variable", "function", "define")
 
 
-def is_copied(node: Element, compound: Element) -> bool:
-    file = place_of(node)[0]
-    return file.startswith("crdt/detail/") and file != place_of(compound)[0]
-
-
 def member_of(node: Element) -> Member:
     values = [f"- `{name_of(each)}`: {comment(each)}"
               for each in node.findall("enumvalue") if comment(each)]
@@ -99,8 +94,12 @@ class Reader:
     def members(self, compound: Element, module: str) -> list[Member]:
         """Those of a class in the header's order, and then those that it inherits from detail/."""
         nodes = sorted(filter(is_listed, compound.iter("memberdef")), key=place_of)
-        # For a using-declaration, Doxygen copies a base's member without its template arguments.
-        members = [member_of(node) for node in nodes if not is_copied(node, compound)]
+        members = [member_of(node) for node in nodes]
+        # For a using-declaration, Doxygen copies a base's member as the base has written it.
+        if "Self" not in declarations.template_names(compound):
+            itself = {"Self": name_of(compound).rpartition("::")[2]}
+            for each in members:
+                each.declaration = substituted(each.declaration, itself)
         for base in compound.findall("basecompoundref[@prot='public']"):
             shown = {each.declaration for each in members}
             members += [each for each in self.inherited(compound, plain(base), module)
