@@ -143,7 +143,9 @@ def check_manual():
             if not header:
                 continue
             read = reference(f"crdt/{header}")
-            expect(links_to(read, name), f"the page of {header} does not link {name}")
+            # The menu links every page, but no section.
+            expect(any(f"{name}.html#" in link for link in read.links),
+                   f"the page of {header} links no section of {name}")
             expect(links_to(built(name), f"reference/crdt/{header}.hpp"),
                    f"{name} does not link the page of {header}")
             block = re.search(r"^```cpp\n(.*?)^```", section, re.M | re.S)
