@@ -73,8 +73,8 @@ set_tests_properties(style.tidy PROPERTIES LABELS "style;tidy" TIMEOUT 2400 RUN_
 find_program(JOINERY_RUFF ruff PATHS "${PROJECT_SOURCE_DIR}/build/ruff/bin" NO_DEFAULT_PATH)
 mark_as_advanced(JOINERY_RUFF)
 if(JOINERY_RUFF)
-  add_test(NAME style.python COMMAND "${JOINERY_RUFF}" check --no-cache bench deploy examples tests
-    scripts conanfile.py WORKING_DIRECTORY "${PROJECT_SOURCE_DIR}")
+  add_test(NAME style.python COMMAND "${JOINERY_RUFF}" check --no-cache bench deploy docs examples
+    tests scripts conanfile.py WORKING_DIRECTORY "${PROJECT_SOURCE_DIR}")
   set_tests_properties(style.python PROPERTIES LABELS style)
 elseif(JOINERY_ALL_TESTS)
   joinery_skip(style.python "it needs ruff: scripts/setup --examples")
@@ -87,7 +87,7 @@ file(GLOB_RECURSE typed CONFIGURE_DEPENDS RELATIVE "${PROJECT_SOURCE_DIR}" ${pat
 list(FILTER typed EXCLUDE REGEX "/test[/.]|^examples/[0-9]+_[a-z_]+[.]py$")
 list(REMOVE_ITEM typed
   bench/flink/inside.py bench/flink/main.py bench/flink/nexmark.py bench/flink/sales.py
-  docs/site/conf.py docs/site/pages.py docs/site/reference.py scripts/joinery-gdb.py)
+  scripts/joinery-gdb.py)
 find_program(JOINERY_MYPY mypy)
 mark_as_advanced(JOINERY_MYPY)
 if(JOINERY_MYPY)
