@@ -278,7 +278,14 @@ def compile_seconds(example: str) -> Line:
     return each(row + " header-only", COMPILERS, row + " with the library")
 
 
+def first_program(example: str) -> Line:
+    return each("{} -O0: CPU seconds of example " + example, ("g++", "clang++-16"))
+
+
 COMPILING: Tables = {
+    "[the README's cart]": first_program("00 header-only"),
+    "[the tutorial's two engines]": first_program("08 header-only"),
+    "the same with the [compiled library]": first_program("08 with the library"),
     "[a shared struct]": compile_seconds("01"),
     "[a log job]": compile_seconds("14"),
     "[shards]": compile_seconds("15"),
