@@ -18,6 +18,8 @@ using docs_test::two_replicas::b;
 using docs_test::two_replicas::meet;
 using surroundings = docs_test::own_folder;
 
+#if __has_include("maps_examples.inc")
 #include "maps_examples.inc"
+#endif
 
 } // namespace maps_examples
