@@ -559,7 +559,7 @@ TEST_CASE("No error repeats the password of a URL or a connection string in a wr
                                                          {"--advertise", url}};
     for (const auto& words : mistakes) {
         const auto got = program({}, words);
-        CHECK(got.code == 2);
+        CHECK_MESSAGE(got.code == 2, got.output);
         CHECK_MESSAGE((got.says("...\n") && !got.says("hunter2")), got.output);
     }
 }
