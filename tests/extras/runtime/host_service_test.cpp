@@ -169,7 +169,7 @@ TEST_CASE("A misspelt variable is reported, and the service links of Kubernetes 
 TEST_CASE("A wrong value ends the program with the name of its option or variable") {
     const auto refuses = [](const outcome& got, const std::string& error) {
         CHECK_MESSAGE(got.says(error), got.output);
-        CHECK(got.code == 2);
+        CHECK_MESSAGE(got.code == 2, got.output);
     };
     refuses(program({{"EXPECT", "x"}}, {}), "cart: JOINERY_HOST_EXPECT: not a number: x\n");
     refuses(program({{"SEED", "x"}}, {}), "cart: JOINERY_HOST_SEED: not an ADDRESS:PORT: x\n");
