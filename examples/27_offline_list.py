@@ -116,7 +116,8 @@ def scenario(program: str, other_client: list[str], folder: Path, server: Server
             items = run("laptop", "add", f"Zoë {number} " + "x" * 1000)
         sync("laptop", items)
         items = items - {"eggs"} | {"from elsewhere"}
-        assert lines_of(*other_client, server.port) == items
+        found = lines_of(*other_client, server.port)
+        assert found == items, f"the other client differs in {sorted(found ^ items)}"
         sync("phone", items)
 
 

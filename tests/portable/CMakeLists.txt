@@ -100,6 +100,13 @@ if(sync_client IN_LIST parts)
   add_custom_target(native ALL DEPENDS native_list)
   run(sync_client python3 -B "${example}.py" "${CMAKE_BINARY_DIR}/native_list"
     ${emulator} "${CMAKE_CURRENT_SOURCE_DIR}/sync_client.mjs" $<TARGET_FILE:sync_client>)
+  find_program(JOINERY_CHROMIUM NAMES chromium google-chrome)
+  if(JOINERY_CHROMIUM)
+    run(sync_page python3 -B "${example}.py" "${CMAKE_BINARY_DIR}/native_list" python3 -B
+      "${CMAKE_CURRENT_SOURCE_DIR}/sync_page.py" "${JOINERY_CHROMIUM}" $<TARGET_FILE:sync_client>)
+  else()
+    skip(sync_page chromium)
+  endif()
 endif()
 
 if(posix IN_LIST parts)

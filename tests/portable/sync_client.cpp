@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// A client of examples/27_offline_list.cpp as WebAssembly. sync_client.mjs does its I/O.
+// A client of examples/27_offline_list.cpp as WebAssembly. scenario.mjs does its I/O.
 #include <joinery/crdt/or_set.hpp>
 #include <joinery/gossip/sync.hpp>
 
@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <iostream>
 #include <optional>
+#include <random>
 #include <string>
 #include <vector>
 
@@ -15,6 +16,12 @@ namespace {
 using namespace joinery;
 using list = crdt::or_set<std::string>;
 
+std::uint64_t random_incarnation() {
+    std::random_device entropy;
+    return std::uniform_int_distribution<std::uint64_t>()(entropy);
+}
+
+const auto me = crdt::replica_id::of("browser", random_incarnation()); // each tab has its own
 gossip::document<list> doc;
 std::optional<gossip::sync_session<list>> session;
 std::vector<std::byte> buffer;
@@ -39,7 +46,6 @@ extern "C" {
 [[gnu::used]] bool is_done() { return session->status() == gossip::sync_status::done; }
 
 [[gnu::used]] void edit() {
-    const auto me = crdt::replica_id::of("browser", 1);
     doc.update(me, [](list& all, auto id) { return all.add(id, "from elsewhere"); });
     doc.update(me, [](list& all, auto id) { return all.remove(id, "eggs"); });
 }
