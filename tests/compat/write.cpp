@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-// write FOLDER: stores one of everything in a new folder. It compiles with 0.8 and later releases.
+// write FOLDER: stores one of everything in a new folder. It compiles with 0.9 and later releases.
 #include "write_clusters.hpp"
 #include "write_consumers.hpp"
+#include "write_documents.hpp"
 #include "write_folders.hpp"
 #include "write_processors.hpp"
 #include "write_services.hpp"
@@ -25,5 +26,6 @@ int main(int argc, char** argv) {
     compat::consumers_writer::write(argv[1]);
     compat::totals_writer::write(argv[1]);
     compat::waits_writer::write(argv[1]);
+    compat::documents_writer::write(argv[1]);
     return 0;
 }
