@@ -24,6 +24,7 @@ public:
         const path stored = joinery_test::checkout() / "tests/compat/stored";
         for (const auto& each : std::filesystem::directory_iterator(stored))
             if (!older.contains(each.path().filename())) folders_.insert(each.path());
+        REQUIRE(!folders_.empty());
         write(today_.path());
         folders_.insert(today_.path());
     }
