@@ -127,7 +127,8 @@ private:
         std::string name;
         bool is_behind = false; ///< the end of the last catch_up()
         bool is_loaded = false; ///< it has reached an end, so open transactions hold up nothing
-        bool has_requested_end = false, is_end_stable = false;
+        bool has_requested_end = false;
+        time_point next_search = time_point::min(); ///< for the end before open transactions
         std::optional<std::uint64_t> end = {};
         std::optional<time_point> last_progress = {};
 
@@ -148,7 +149,8 @@ private:
 
     static void begin_catch_up(partition& input) {
         input.is_behind = true;
-        input.has_requested_end = input.is_end_stable = false;
+        input.has_requested_end = false;
+        input.next_search = time_point::min();
         input.end.reset();
         input.last_progress.reset();
     }
@@ -188,7 +190,8 @@ private:
         input.compares_last = source_->seek(
             input.number, {.offset = input.offset, .last = last, .rules = rules}, files);
         input.is_positioned = true;
-        input.has_requested_end = input.is_end_stable = false;
+        input.has_requested_end = false;
+        input.next_search = time_point::min();
     }
     /// Returns false if the source has nothing at the moment.
     bool poll(partition& input) {
@@ -271,11 +274,21 @@ private:
         // No former owner of a key group can have read past an open transaction. This call waits
         // for the server, so it comes only once that has answered, and if the end is not reached.
         if (input.end && input.is_loaded && source_->can_find_offsets() &&
-            !std::exchange(input.is_end_stable, true)) {
-            input.end = (std::min)(*input.end, source_->offset_at(p, stream::end_of_time));
+            context_.now >= input.next_search) {
+            input.end = (std::min)(*input.end, search_stable_end(input).value_or(*input.end));
             if (polled_offset(input) >= *input.end) return true;
         }
         return source_->ended(p) || (!confirms && !source_->is_awaited(p, input.offset));
+    }
+    /// Nothing if the source throws, or has overflowed on end_of_time.
+    std::optional<std::uint64_t> search_stable_end(partition& input) {
+        const std::optional<std::uint64_t> end = source_->try_stable_end(input.number);
+        input.next_search = end ? time_point::max() : context_.read_clock() + retry_period;
+        if (!end || *end < polled_offset(input)) return std::nullopt;
+        // After an overflow it answers with its first offset, which is not behind a new reader.
+        if (input.handled == 0 && *end < source_->offset_at(input.number, context_.wall))
+            return std::nullopt;
+        return end;
     }
     /// A source is dry between two fetches, however far it is behind. But if nothing comes for
     /// longer, it waits for an open transaction, as it does on every worker.

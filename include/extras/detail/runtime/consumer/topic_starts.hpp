@@ -9,6 +9,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <stdexcept>
 #include <string>
 #include <variant>
@@ -89,6 +90,16 @@ inline start_offsets starts_of_new_job(const consumer_context& context, const co
     return {};
 }
 
+/// A search by time may end too early, so the start skips earlier records up to the present end.
+inline input_start start_at_time(source_port& source, std::uint32_t partition,
+                                 stream::timestamp time) {
+    const std::uint64_t found = source.offset_at(partition, time);
+    const std::optional<std::uint64_t> end = source.try_stable_end(partition);
+    // Search again, which throws if the source is down and has not just refused end_of_time.
+    if (!end) return {source.offset_at(partition, time)};
+    return found < *end ? input_start{found, time, *end} : input_start{found};
+}
+
 /// Partitions that are not in the result start at their beginning. It may wait for a server, and
 /// throws stream::source_failure if that cannot tell.
 inline start_offsets find_starts(consumer_context& context, const consumer_topic& topic,
@@ -102,10 +113,10 @@ inline start_offsets find_starts(consumer_context& context, const consumer_topic
     const auto* time = std::get_if<stream::timestamp>(&topic.options.starts_at);
     start_offsets starts;
     for (const std::uint32_t partition : partitions) {
-        const std::uint64_t end = topic.source->offset_at(partition, stream::end_of_time);
-        const std::uint64_t found =
-            time != nullptr ? topic.source->offset_at(partition, *time) : end;
-        starts[partition] = found < end ? input_start{found, *time, end} : input_start{found};
+        if (time != nullptr)
+            starts[partition] = start_at_time(*topic.source, partition, *time);
+        else
+            starts[partition] = {topic.source->offset_at(partition, stream::end_of_time)};
     }
     return starts;
 }
