@@ -36,7 +36,7 @@ struct dot {
 
     friend auto operator<=>(const dot&, const dot&) = default;
     /// What searches use: the same order, without a call.
-    [[gnu::always_inline]] friend constexpr bool operator<(const dot& a, const dot& b) {
+    friend constexpr bool operator<(const dot& a, const dot& b) {
         return a.replica.value != b.replica.value ? a.replica.value < b.replica.value
                                                   : a.counter < b.counter;
     }

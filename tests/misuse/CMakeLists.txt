@@ -69,6 +69,7 @@ if(JOINERY_GXX)
     joinery_built_by(every_type_${level} "g++ ${flags} -${level} -Wall -Wextra -Werror -S \
       -o /dev/null \"$0/tests/misuse/every_type.cpp\"")
   endforeach()
+  joinery_built_by(target "g++ ${flags} -S -o /dev/null \"$0/tests/misuse/target.cpp\"")
   # With the option that the manual names, dlclose unloads a plugin.
   set(plugin [["$0/tests/misuse/plugin.cpp"]])
   joinery_built_by(plugin "g++ ${flags} -shared -fPIC -fno-gnu-unique ${plugin} -o plugin.so && \
