@@ -93,6 +93,32 @@ TEST_CASE_FIXTURE(consumer_job, "a checkpointer takes totals of another type onl
     CHECK(has_logged("totals_dropped"));
 }
 
+TEST_CASE_FIXTURE(consumer_job, "until a drop has reached a worker, it warns and has no total") {
+    clicks.all = {{.records = {{0, "a"}}}, {.records = {{0, "b"}}}};
+    counting_worker former{*this}, dropping{*this};
+    former.start();
+    const auto total_of = [](counting_worker& worker) { return worker.loop.committed_total(); };
+    REQUIRE(eventually([&] { return former.loop.step(5ms), total_of(former).is_here; }));
+
+    dropping.loop.drop_totals();
+    dropping.start();
+    const auto both_reach = [&](auto holds) {
+        return eventually([&] { return former.loop.step(5ms), dropping.loop.step(5ms), holds(); });
+    };
+    REQUIRE(both_reach([&] { return has_logged("window_partial"); }));
+    CHECK(!total_of(former).is_here);
+
+    // The rolling update ends.
+    former.loop.checkpoints().stop();
+    REQUIRE(eventually([&] { return dropping.loop.step(5ms), !former.loop.step(5ms); }));
+    dropping.clicks.all[0].records.emplace_back(1, "a");
+    dropping.clicks.all[1].records.emplace_back(1, "b");
+    CHECK(eventually([&] {
+        dropping.loop.step(5ms);
+        return total_of(dropping).value.value_or(crdt::g_counter()).value() == 2;
+    }));
+}
+
 TEST_CASE_FIXTURE(consumer_job, "other threads get answers that no recovery takes back") {
     counting_worker one{*this};
     one.start();

@@ -218,6 +218,7 @@ private:
         std::int64_t streams_closed = start_of_time;
         std::int64_t last_end = start_of_time; ///< of all windows that any group has sent
         bool may_have_complete = false;
+        bool has_warned_of_drop = false;
         std::optional<std::pair<window_key, Totals>> complete = {};
         std::optional<stream::timestamp> progress = {};
         std::shared_ptr<const Totals> total = {}; ///< of the last commit, even if it is not whole
@@ -282,7 +283,9 @@ private:
         if (run_.may_publish && !is_dropped)
             value.total = std::make_shared<Totals>(std::move(received.total));
         run_.total = value.total;
-        if (!received.has_whole_total()) value.total.reset();
+        const bool misses_drop = lacks_drop(received.last_drop());
+        if (misses_drop) warn_of_drop(received.last_drop());
+        if (misses_drop || !received.has_whole_total()) value.total.reset();
         set_committed(std::move(value));
         if (!continues) return;
 
@@ -295,6 +298,17 @@ private:
         }
     }
 
+    /// Its groups decide, and not its program, which may omit a call that has taken effect.
+    bool lacks_drop(std::uint32_t number) const {
+        return std::ranges::any_of(groups_,
+                                   [&](const auto& each) { return each.second.drop < number; });
+    }
+    void warn_of_drop(std::uint32_t number) {
+        if (std::exchange(run_.has_warned_of_drop, true)) return;
+        log_(log_level::warning, "window_partial",
+             "only some key groups have had drop_totals(" + std::to_string(number) +
+                 "), so windows and the total may be partial until all workers have that call");
+    }
     void check_window(const window_key& key) const {
         sizes_.check(key.second - key.first);
         if (key != sizes_.window_at(key.first) && groups_.contains(0))
