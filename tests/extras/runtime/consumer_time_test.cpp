@@ -116,6 +116,25 @@ TEST_CASE("an input that has only dead letters becomes idle, and without that op
     }
 }
 
+TEST_CASE("an input with only tombstones becomes idle, and without that option is named") {
+    for (const seconds idle : {0s, 10s}) {
+        windowed_job job({.partitions = 1, .timing = {.idle = idle}});
+        auto& purged = job.test.topic(1);
+        const auto ignore = [](const consumer_record&) {};
+        const auto time_of = [](const stream::message&) { return noon; };
+        job.loop.read("purged", purged, ignore, {.time_of = time_of, .on_tombstone = ignore});
+        job.test.set_clock(noon);
+        job.run_for(3min, 2s, [&](seconds now) {
+            job.click(0, now);
+            purged.push(0, {.timestamp = noon + now, .has_null_value = true});
+        });
+        CHECK(job.test.rows().size() == (idle == 0s ? 0 : 2));
+        const std::string warning = logged(job.test, "windows_waiting");
+        CHECK((idle == 0s ? warning.find("except tombstones") != std::string::npos
+                          : warning.empty()));
+    }
+}
+
 TEST_CASE("an empty or sparse partition raises no alarm while idle moves it") {
     for (const bool follows : {false, true}) {
         for (const seconds gap : {100s, 1000s}) {
@@ -211,6 +230,28 @@ TEST_CASE("an empty partition raises no alarm if the others seldom have a record
     });
     CHECK(job.test.rows().size() == 3);
     CHECK(logged(job.test, "windows_waiting") == "");
+}
+
+TEST_CASE("windows wait without an alarm while all inputs are quiet, and come with new records") {
+    windowed_job job({.timing = robust_timing});
+    job.test.set_clock(noon);
+    // The traffic ends when only one partition has passed the end of the window.
+    job.run_for(65s, 1s, [&](seconds now) { job.click(now < 59s && now % 2s == 0s ? 1 : 0, now); });
+    job.run_for(10min, 5s, [](seconds) {});
+    CHECK(job.test.rows().empty());
+    job.run_for(30s, 1s, [&](seconds now) { job.click(0, now); });
+    CHECK(job.test.rows().size() == 2);
+    CHECK(logged(job.test, "windows_waiting") == "");
+}
+
+TEST_CASE("while all inputs are quiet, one that is not caught up is still named") {
+    unreliable_topic behind{.records = {}, .is_confirmed = false};
+    windowed_job job({.timing = robust_timing});
+    job.loop.read("behind", behind, [](const consumer_record&) {});
+    job.test.set_clock(noon + 1min);
+    for (const seconds time : {0s, 60s, 61s}) job.click(1, time);
+    job.run_for(3min, 5s, [](seconds) {});
+    CHECK(logged(job.test, "windows_waiting").find("behind/0") != std::string::npos);
 }
 
 TEST_CASE("an input is named if no two records in a row have a good time") {

@@ -34,8 +34,17 @@ inline millis closing_time(world& w, const producers& writers, input_id input, s
     return time;
 }
 
+/// Whether no stream has an open transaction, and none has been written to for this long.
+inline bool are_streams_quiet(world& w, millis length) {
+    return std::ranges::all_of(w.around.inputs(), [&](const input_id& input) {
+        const partition_log& log = w.around.log_of(input);
+        if (w.around.is_table(input.first) || log.entries.empty()) return true;
+        return !log.open_from && log.entries.back().written + length < w.now();
+    });
+}
+
 /// A window is committed within the bound once all streams have passed it. If only some have, then
-/// /status says so after one timeout more.
+/// /status says so after one timeout more, unless idle inputs have nothing to follow.
 inline bool are_windows_on_time(world& w, const producers& writers, millis bound) {
     const std::optional<std::int64_t> end = w.commits.aggregates().next_window_end();
     if (!end) return true;
@@ -52,7 +61,10 @@ inline bool are_windows_on_time(world& w, const producers& writers, millis bound
         return w.now() <= last + bound;
     }
     millis timeout = std::chrono::ceil<millis>(w.options.epoch_timeout);
-    if (w.around.timing.idle_follows_inputs) timeout += 4 * w.around.timing.idle;
+    if (w.around.timing.idle_follows_inputs) {
+        if (are_streams_quiet(w, w.around.timing.idle)) return true;
+        timeout += 4 * w.around.timing.idle;
+    }
     const millis last_restore = w.commits.generation_starts.rbegin()->second;
     if (w.now() <= std::max(first, last_restore) + timeout + bound) return true;
     const bool is_explained = w.shows("windows_waiting", "");

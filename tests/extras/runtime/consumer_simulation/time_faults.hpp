@@ -22,7 +22,9 @@ inline void upstream_outage(schedule& w) {
     w.deploy(with_robust_time(w.around.timing, idle));
     w.run_for(w.between(1s, 3 * idle));
     for (const input_id& input : w.around.inputs()) w.writers.backlogs[input];
-    w.run_for(w.between(idle, 5 * idle));
+    w.run_for(w.between(idle, 10 * idle));
+    expect(!w.shows("windows_waiting", ""), "quiet inputs raise an alarm");
+    expect(are_windows_on_time(w, w.writers, w.output_bound() + 1s), "a window is late");
     if (w.one_in(2)) w.restart(w.running()[0]);
     w.run_for(w.between(0ms, idle));
     for (const input_id& input : w.around.inputs())

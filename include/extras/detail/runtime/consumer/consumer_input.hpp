@@ -85,10 +85,12 @@ public:
     bool has_next() const { return has_next_; }
     /// Whether its last poll has found nothing.
     bool is_drained() const { return !has_next_ && !is_skipping_; }
-    /// Whether it has had no record for longer than the timeout, except dead letters.
+    /// Whether it has had no record for longer than the timeout, except dead letters, and
+    /// tombstones that have no time of time_of.
     bool is_quiet() const {
         return is_drained() && !has_ended_ && last_read_ > time_.last_record() + context_.timeout;
     }
+    bool has_only_tombstones() const { return last_tombstone_ > time_.last_record(); }
     bool has_only_dead_letters() const { return last_unusable_ > time_.last_record(); }
     /// The last record of this generation whose time counts for the watermark. Where that needs two
     /// records, it is the first of them, with the earlier time.
@@ -301,10 +303,14 @@ private:
         if (next_.event_time > context_.wall + context_.options.ahead)
             return pass_unusable(stream::dead_reason::future, "its time is too far past the clock");
         has_next_ = true;
+        // The times of time_of may lag far behind the timestamps. Since such a tombstone cannot
+        // move the watermark, it must not keep the input from becoming idle.
+        if (is_tombstone(record) && topic_.options.time_of) {
+            last_tombstone_ = context_.now;
+            return;
+        }
         time_.on_record();
         if (source_.is_unordered(partition())) return;
-        // The times of time_of may lag far behind the timestamps.
-        if (is_tombstone(record) && topic_.options.time_of) return;
         const std::uint64_t log = source_.log_of(partition());
         last_timed_ = {record.offset + 1, next_.event_time};
         if (context_.options.watermark_needs_two_records && has_time_)
@@ -440,7 +446,7 @@ private:
     bool is_sought_ = false;
     bool is_skipping_ = false; ///< the last read has ended among bad records
     consumer_context::clock::time_point next_seek_, next_log_;
-    std::optional<consumer_context::clock::time_point> last_unusable_;
+    std::optional<consumer_context::clock::time_point> last_unusable_, last_tombstone_;
     std::string problem_;
     bool is_held_ = false;           ///< until its start is committed
     bool has_requested_end_ = false; ///< for the present cut

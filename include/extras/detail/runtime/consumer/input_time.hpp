@@ -42,7 +42,7 @@ public:
     stream::timestamp latest() const { return latest_; }
     clock::time_point last_record() const { return last_record_; }
 
-    /// A record has come that is no dead letter.
+    /// A record has come that is no dead letter, and no tombstone of a topic with time_of.
     void on_record() {
         last_record_ = context_.now;
         idle_barriers_ = 0;
@@ -99,12 +99,10 @@ public:
         else if (candidate_ && context_.now >= candidate_since_ + options().idle)
             take_candidate();
     }
-    /// Whether `idle` moves it, or will once its waits are over.
+    /// Whether `idle` moves it, or will once its waits are over. With idle_follows_inputs, that
+    /// includes the wait for another input to advance, since quiet inputs are no fault.
     bool is_moved_by_idle() const {
-        if (options().idle.count() == 0 || context_.now > last_caught_up_ + context_.timeout)
-            return false;
-        return !options().idle_follows_inputs || candidate_ > latest_ ||
-               context_.now <= last_record_ + options().idle + context_.timeout;
+        return options().idle.count() != 0 && context_.now <= last_caught_up_ + context_.timeout;
     }
 
     void save(input_notes& into) const {

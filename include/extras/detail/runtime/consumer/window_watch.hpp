@@ -75,11 +75,8 @@ private:
                 if (!input.topic().options.is_table && !input.has_ended()) all.push_back(&input);
         return all;
     }
-    bool is_silent(const consumer_input& input) const {
-        // The progress of other inputs takes a commit to arrive.
-        const bool may_follow_soon = context_.options.idle_follows_inputs &&
-                                     context_.now <= waits_.at(&input).since + context_.timeout;
-        return input.is_quiet() && !input.time().is_moved_by_idle() && !may_follow_soon;
+    static bool is_silent(const consumer_input& input) {
+        return input.is_quiet() && !input.time().is_moved_by_idle();
     }
     bool has_stuck_time(const consumer_input& input, stream::timestamp end) {
         const wait fresh{end, context_.now};
@@ -104,7 +101,10 @@ private:
                    std::to_string(time.time_since_epoch().count()) + " ms since 1970";
         }
         std::string cause = ", where no record has come for longer than epoch_timeout";
-        if (input.has_only_dead_letters()) cause += ", except dead letters";
+        if (input.has_only_tombstones())
+            cause += ", except tombstones";
+        else if (input.has_only_dead_letters())
+            cause += ", except dead letters";
         if (input.is_awaited()) return cause + "; it is behind, or has an open transaction";
         if (context_.options.idle.count() == 0) return cause + "; the option idle lets them close";
         return cause;
