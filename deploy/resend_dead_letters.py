@@ -2,11 +2,24 @@
 # SPDX-License-Identifier: Apache-2.0
 """Sends a consumer's dead letters from a Kafka sink back to the partitions that they came from.
 
-Each transaction also commits how far the dead letters were read, as the offsets of a consumer
-group. So a second run sends only newer ones, even after an error. A letter that lacks a part of its
-record is listed, and not sent.
+It cannot detect these two dangers:
 
-Needs `pip install confluent-kafka`. See docs/checkpointer/consumer-runbook.md#dead-letters.
+1. Every reader of the topic gets the records again. Use it only for a topic that no other program
+   reads. Never use it for a table, where an old row would replace the newer one of its key.
+2. After a rollback or `seek --backwards`, the job reads the rejected records again, but their
+   letters stay in the sink. Resending those counts the records twice. Move the consumer group
+   resend.LETTERS.TOPIC past them, as the runbook describes.
+
+For the sink `counter` and the topic `clicks`:
+
+    resend_dead_letters.py kafka-1:9092 counter.dead-letters clicks --first-run
+
+Each transaction also commits how far the dead letters were read, as the offsets of that group. So a
+second run sends only newer ones, even after an error. A letter is listed, and not sent, if it lacks
+a part of its record, or if its time was too far in the future.
+
+Needs `pip install confluent-kafka`.
+See docs/checkpointer/consumer-runbook.md#resending-dead-letters.
 """
 
 import argparse
@@ -30,20 +43,24 @@ BATCH_LETTERS = 1000
 BATCH_BYTES = 10_000_000
 
 NO_OFFSETS = """The consumer group {group} has no offsets.
-If these dead letters were never resent, pass --first-run.
-Otherwise the offsets have expired. Set them to the TIME at which the last run began:
+If these dead letters were never resent, and the job was never moved back, pass --first-run.
+Otherwise the offsets have expired, or were not set. Set them to the TIME at which the last run
+began, or to that of the last rollback or `seek --backwards` if that was later:
   kafka-consumer-groups.sh --bootstrap-server {brokers} --group {group} --topic {letters} \\
     --reset-offsets --to-datetime TIME --execute"""
 
 
 def resend(producer: Producer, topic: str, letter: Message) -> bool:
-    """Sends the record of one dead letter, if it is whole and of this topic. Returns whether."""
+    """Sends the record of one dead letter, if it is of this topic and safe. Returns whether."""
     value, headers = letter.value() or b"", letter.headers()
     about = dict(headers)
     partition = int(about["partition"])
     if about["place"] != f"{topic}/{partition}".encode():
         return False
     if about["reason"] == b"lost":  # it stands for a range of removed records
+        return False
+    if about["reason"] == b"future":  # two in a row could move the watermark far ahead
+        print("in the future: partition", partition, "offset", int(about["offset"]))
         return False
 
     record_headers = [
@@ -146,7 +163,9 @@ class Resender:
 
 
 def main() -> None:
-    parser = argparse.ArgumentParser(description=__doc__)
+    parser = argparse.ArgumentParser(
+        description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
+    )
     parser.add_argument("brokers", help="such as kafka-1:9092")
     parser.add_argument("letters", help="the sink's topic of dead letters, NAME.dead-letters")
     parser.add_argument("topic", help="the input topic; the program must read it under this name")

@@ -108,6 +108,14 @@ class ResendTest(unittest.TestCase):
         self.assertEqual(self.resend("--first-run").count("incomplete: partition 0 offset 0"), 2)
         self.assertEqual(self.values(), [])
 
+    def test_a_letter_from_the_future_is_listed_and_not_sent(self):
+        # With time_of, its timestamp says nothing about its event time.
+        self.reject([b"local time"] * 2, reason="future", timestamp="5000")
+        self.reject([b"malformed"])
+        output = self.resend("--first-run")
+        self.assertEqual(self.values(), [b"malformed"])
+        self.assertIn("in the future: partition 0 offset 1\n", output)
+
     def test_a_second_run_sends_only_newer_letters(self):
         self.assertIn("sent 0\n", self.resend("--first-run"))
         self.reject([b"a", b"b"])
