@@ -8,7 +8,6 @@ import contextlib
 import http.client
 import http.server
 import importlib
-import os
 import signal
 import sys
 import tempfile
@@ -91,13 +90,12 @@ def items_shown(browser, address):
 
 
 def main(chromium, module, port):
-    os.environ["JOINERY_CHROMIUM"] = chromium
     # A signal, since a call into a page that spins never returns.
     signal.signal(signal.SIGALRM, lambda *_: sys.exit(f"the page has not synced in {TIMEOUT} s"))
     with (
         tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as profile,
         site(Path(module), int(port)) as address,
-        contextlib.closing(StrictBrowser(HERE / "chromium", profile)) as browser,
+        contextlib.closing(StrictBrowser(chromium, profile)) as browser,
     ):
         signal.alarm(TIMEOUT)
         print(items_shown(browser, address), end="")

@@ -64,6 +64,7 @@ def opened(browser, address, seconds=3):
         command = [browser, "--headless", "--disable-gpu", "--disable-quic", "--no-first-run",
                    "--disable-background-networking", "--disable-component-update",
                    "--disable-sync", "--enable-logging=stderr", f"--user-data-dir={profile}",
+                   "--no-proxy-server", "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",
                    f"--virtual-time-budget={seconds * 1000}", "--dump-dom", address]
         if os.geteuid() == 0:
             command.insert(1, "--no-sandbox")  # Chromium does not start as root without it
