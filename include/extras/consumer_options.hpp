@@ -34,6 +34,7 @@ struct consumer_options {
     stream::job_rules rules = stream::job_rules::v0_6;
     /// An idle partition follows the event time of the other inputs, and not the clock. So an
     /// outage of all producers makes no record late, if they resume within `idle` of each other.
+    /// A partition that was idle before can have late records from just before the outage.
     /// In a job without totals, it follows only the inputs of its key group.
     bool idle_follows_inputs = false;
     /// A watermark follows the earlier time of the last two records, so one outlier cannot move it.
@@ -101,7 +102,8 @@ struct topic_options {
 
 struct broadcast_options {
     /// Records of other topics wait until this topic's server has confirmed its end. They then see
-    /// every message that was committed before them, for a round trip's latency.
+    /// every message that was committed before them, for a round trip's latency. That does not
+    /// cover a message behind another producer's open transaction in its partition.
     bool confirms_end = false;
 };
 
