@@ -5,13 +5,13 @@
 #include "../../../containers/search_tree.hpp"
 #include "../entries/short_form.hpp"
 
-#include <concepts>
 #include <cstddef>
 #include <cstdint>
+#include <exception>
 #include <functional>
 #include <memory>
 #include <new>
-#include <string>
+#include <tuple>
 #include <type_traits>
 #include <utility>
 
@@ -19,16 +19,42 @@
 // it for each of them would take time in proportion to the square of those bytes.
 namespace joinery::crdt::detail {
 
+/// The bytes of a key that its type does not bound, roughly. Only a key whose parts are not known
+/// is encoded for this, since that costs more than comparing it.
+template <class K>
+std::size_t unbounded_bytes([[maybe_unused]] const K& key) {
+    std::size_t all = 0;
+    if constexpr (std::is_trivially_destructible_v<K>) {
+        return all;
+    } else if constexpr (wire::detail::is_string<K>) {
+        return key.size();
+    } else if constexpr (wire::detail::is_vector<K>) {
+        for (const auto& each : key) all += 1 + detail::unbounded_bytes(each);
+        return all;
+    } else if constexpr (wire::detail::is_tuple<K>) {
+        std::apply([&](const auto&... each) { ((all += detail::unbounded_bytes(each)), ...); },
+                   key);
+        return all;
+    } else if constexpr (wire::detail::field_coded<K> && !wire::native<K>) {
+        wire::for_each_field<K>(
+            [&]<class Field>(Field) { all += detail::unbounded_bytes(Field::get(key)); });
+        return all;
+    } else {
+        try {
+            return detail::nested_size(key);
+        } catch (const std::bad_alloc&) {
+            throw;
+        } catch (const std::exception&) {
+            return 0; // a key may refuse to be written, and still be merged
+        }
+    }
+}
+
 /// Whether to remember a result for a key costs less than to find it again.
 template <class K>
-bool is_long_key([[maybe_unused]] const K& key) {
+bool is_long_key(const K& key) {
     constexpr std::size_t most_bytes = 256;
-    if constexpr (std::same_as<K, std::string>)
-        return key.size() > most_bytes;
-    else if constexpr (std::is_trivially_destructible_v<K>)
-        return false; // its type bounds its length
-    else
-        return detail::nested_size(key) > most_bytes;
+    return detail::unbounded_bytes(key) > most_bytes;
 }
 
 /// A key by its address, in the order of the keys.

@@ -7,9 +7,13 @@
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
+#include <exception>
+#include <new>
 #include <tuple>
 #include <type_traits>
+#include <typeinfo>
 #include <utility>
+#include <vector>
 
 // A reader is charged for each value that it reads. These charge it for the copies that a decoder
 // then makes, before it makes them.
@@ -27,8 +31,16 @@ inline constexpr std::size_t own_size_charge = wire::native<T> ? sizeof(T) : 0;
 /// memory as a copy, so `payer` fails if it has too little left.
 template <class T>
 std::size_t memory_of_reading(wire::reader& payer, const T& value) {
-    if (!payer.ok()) return 0;
-    const auto bytes = wire::encode_nested(value);
+    // A program's own reader may have what those functions need, and a plain one lacks.
+    if (!payer.ok() || typeid(payer) != typeid(wire::reader)) return 0;
+    std::vector<std::byte> bytes;
+    try {
+        bytes = wire::encode_nested(value);
+    } catch (const std::bad_alloc&) {
+        throw;
+    } catch (const std::exception&) {
+        return 0; // a type may read values that it refuses to write
+    }
     wire::reader r(bytes, {SIZE_MAX, SIZE_MAX, SIZE_MAX, SIZE_MAX});
     r.take_memory(r.memory_left() - payer.memory_left());
     r.take_memory(bytes.size());
