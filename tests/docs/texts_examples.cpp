@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include <crdt/for_each_splice.hpp>
 #include <crdt/list.hpp>
 #include <crdt/text.hpp>
 #include <doctest/doctest.h>

@@ -5,6 +5,7 @@
 #include <crdt/g_set.hpp>
 #include <crdt/lww_register.hpp>
 #include <crdt/struct.hpp>
+#include <crdt/text.hpp>
 
 #include <cereal/types/list.hpp>
 
@@ -69,6 +70,13 @@ static_assert(!crdt::crdt_struct<inner> && !crdt::replicated<inner>);
 using words = crdt::g_map<std::string, crdt::g_counter>;
 static_assert(!std::is_reference_v<decltype(std::declval<words>().entries())>);
 static_assert(!std::is_reference_v<decltype(std::declval<crdt::g_set<int>>().elements())>);
+
+// A program of 0.8 may have a function of this name. Argument-dependent lookup must find no other.
+template <class F>
+void for_each_splice(const crdt::text&, const crdt::text&, F) {}
+void follow(const crdt::text& text) {
+    for_each_splice(text, text, [](const crdt::splice&) {});
+}
 
 int main() {
     for (const auto& [word, count] : words{}.entries()) (void)count.value();

@@ -9,6 +9,7 @@
 
 #include <doctest/doctest.h>
 
+#include <crdt/for_each_splice.hpp>
 #include <crdt/or_map.hpp>
 #include <crdt/row_map.hpp>
 #include <crdt/text.hpp>
