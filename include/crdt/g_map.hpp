@@ -9,6 +9,7 @@
 #include "detail/container/map_walks.hpp"
 #include "detail/container/ordered_chunks.hpp"
 #include "detail/container/sorted_items.hpp"
+#include "detail/value/bottom.hpp"
 #include "detail/value/checked.hpp"
 #include "detail/value/element.hpp"
 #include "entries.hpp"
@@ -209,7 +210,7 @@ public:
     /// looked up once.
     template <class Make, class Join, class Added>
     g_map merge_made(const K& key, Make make, Join join_values, Added added) {
-        static const L nothing{};
+        const L& nothing = detail::bottom_of<L>();
         const auto at = values_.seek(key);
         key_and_value* const known = at.entry;
         g_map delta;
@@ -276,7 +277,7 @@ public:
     }
     template <class F>
     void changes(const g_map& delta, entry_id path, F& f) const {
-        [[maybe_unused]] static const L nothing{}; // g++ 12 overlooks the lambda's use
+        const L& nothing = detail::bottom_of<L>();
         const bool walks = detail::is_sparse_among(values_, delta.values_);
         const auto tell = [&](const auto& entry, auto& at) {
             const auto& [key, change] = entry;
@@ -307,7 +308,7 @@ public:
         });
     }
     g_map answer(entry_id path, const id_set& ids, const g_map& asked) const {
-        static const L nothing{};
+        const L& nothing = detail::bottom_of<L>();
         return cut(path, ids, asked, [&](const K& key, const L& value) {
             const auto* question = asked.find(key);
             return crdt::answer(value, ids, question != nullptr ? *question : nothing,
@@ -341,7 +342,7 @@ public:
         return map_values([](const K&, const L& value) { return crdt::context(value); });
     }
     g_map renamed(const g_map& before, replica_id from, replica_id to) const {
-        static const L nothing{};
+        const L& nothing = detail::bottom_of<L>();
         return map_values([&](const K& key, const L& value) {
             const auto* old = before.find(key);
             return crdt::renamed(value, old != nullptr ? *old : nothing, from, to);
@@ -381,7 +382,7 @@ public:
     }
     template <class F>
     bool cancelled(const g_map& delta, entry_id path, F& f) const {
-        static const L nothing{};
+        const L& nothing = detail::bottom_of<L>();
         if constexpr (!wire::reflected<L> && !requires { nothing.cancelled(nothing, path, f); })
             return !delta.removes();
         bool all = true;

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "detail/container/cursors.hpp"
+#include "detail/value/bottom.hpp"
 #include "or_map.hpp"
 #include "or_set.hpp"
 #include "struct.hpp"
@@ -147,7 +148,7 @@ private:
     }
     template <class Map, class C>
     static auto& column_in(Map& map, C Row::*field) {
-        static const Row sample{};
+        const Row& sample = detail::bottom_of<Row>();
         std::conditional_t<std::is_const_v<Map>, const or_map<K, C>, or_map<K, C>>* found = nullptr;
         wire::for_each_field<Row>([&]<class Field>(Field) {
             if constexpr (std::same_as<typename Field::template type<Row>, C>)

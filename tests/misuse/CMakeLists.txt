@@ -49,6 +49,8 @@ function(joinery_built_by name command)
 endfunction()
 set(flags [[-std=c++20 "-I$0/include"]])
 
+joinery_built_by(at_exit "\"${CMAKE_CXX_COMPILER}\" ${flags} \"$0/tests/misuse/at_exit.cpp\" \
+  -o at_exit && ./at_exit")
 # Each of its six mistakes meets a static_assert.
 joinery_built_by(aggregate "\"${CMAKE_CXX_COMPILER}\" ${flags} -fsyntax-only \
   \"$0/tests/misuse/aggregate.cpp\" 2>&1 | grep -c 'error: static' | grep -x 6")

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../../crdt/detail/value/bottom.hpp"
 #include "../../../crdt/entries.hpp"
 
 // A live delta has written one field of many. These do next to nothing for the others.
@@ -8,8 +9,7 @@ namespace joinery::gossip::detail {
 
 template <class S>
 bool is_unwritten(const S& value) {
-    static const S bottom{};
-    return value == bottom;
+    return value == crdt::detail::bottom_of<S>();
 }
 
 /// into = crdt::difference(value, known). The struct may have initialised a field of `into`.
