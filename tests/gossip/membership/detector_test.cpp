@@ -119,6 +119,20 @@ TEST_CASE("who does not answer is asked through others, suspected, and dead in t
     CHECK(told_of(at, silent, state::there) == 0);
 }
 
+TEST_CASE("an application's large messages do not prolong the suspicion of a deaf member") {
+    company at(6);
+    speaker& deaf = at.all[0];
+    deaf.answers = false;
+    at.until(event_kind::member_suspect);
+    std::vector<std::byte> message(1000);
+    message[0] = static_cast<std::byte>(detail::kind::application);
+    for (int tenth = 0; tenth < 70; ++tenth) {
+        at.say(deaf, deaf.seal(message));
+        at.run_for(100ms);
+    }
+    CHECK(at.status(deaf) == member_status::dead);
+}
+
 TEST_CASE("the more have found the same, the sooner a suspected member is dead") {
     const auto time_to_die = [](std::size_t silent, std::size_t dead) {
         company at(8);

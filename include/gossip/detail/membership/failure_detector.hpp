@@ -82,10 +82,11 @@ public:
     /// The helper has brought a datagram from the member, so it reaches both ends.
     void note_helper(member& from, member_id helper) { from.helper = last_helper_ = helper; }
 
-    /// On a slow link, a suspect's answers may be queued behind its transfer. Small updates do not
-    /// count, because a member that hears nothing keeps pushing them.
+    /// On a slow link, a suspect's answers may be queued behind its transfer. Small updates and
+    /// an application's messages do not count, because a member that hears nothing keeps sending them.
     static void note_payload(const this_member& self, member& from, kind what, std::size_t bytes) {
         if (from.known.status != member_status::suspect || from.replaced) return;
+        if (what == kind::application) return;
         const bool is_large = bytes > (std::max)(self.settings.max_datagram / 2, largest_push);
         if (!is_of_transfers(what) && !is_large) return;
         const duration period = self.settings.probe_interval;
