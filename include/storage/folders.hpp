@@ -32,6 +32,22 @@ void make_folder(Files& files, const std::filesystem::path& folder) {
     if (made != -EEXIST) succeed(made, "make the directory", folder);
 }
 
+namespace detail {
+/// Makes the names durable that lead to a folder which exists.
+template <file_system Files>
+void sync_folders_above(Files& files, const std::filesystem::path& folder) {
+    for (auto at = folder; at.has_relative_path(); at = at.parent_path()) {
+        if (!at.has_filename()) continue;
+        const std::filesystem::path parent = at.has_parent_path() ? at.parent_path() : ".";
+        const int handle = files.open(parent / ".");
+        // A folder that is forbidden, hidden or read-only has no name that this program has made.
+        if (handle == -EACCES || handle == -EPERM || handle == -ENOENT) continue;
+        const int result = open_file<Files>(files, handle, parent).sync();
+        if (!is_unsupported(result) && result != -EROFS) succeed(result, "sync", parent);
+    }
+}
+} // namespace detail
+
 /// Makes a folder and those above it, durably. All folders above are synced, not only the new ones:
 /// a process that made them may have been killed before it synced them.
 template <file_system Files>
@@ -40,13 +56,7 @@ void make_folders(Files& files, const std::filesystem::path& folder) {
     for (auto at = folder; at.has_relative_path(); at = at.parent_path())
         if (at.has_filename()) above.push_back(at);
     for (auto at = above.rbegin(); at != above.rend(); ++at) make_folder(files, *at);
-    for (const auto& each : above) {
-        const std::filesystem::path parent = each.has_parent_path() ? each.parent_path() : ".";
-        const int handle = files.open(parent / ".");
-        if (handle == -EACCES || handle == -EPERM) continue; // not ours, and not new
-        const int result = open_file<Files>(files, handle, parent).sync();
-        if (!is_unsupported(result)) succeed(result, "sync", parent);
-    }
+    detail::sync_folders_above(files, folder);
 }
 
 } // namespace joinery::storage

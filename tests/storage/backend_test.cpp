@@ -205,6 +205,25 @@ TEST_CASE("A record survives a power failure although the start that made its fo
     }
 }
 
+TEST_CASE("An empty folder opens on a file system that may not change or show those above it") {
+    struct confined_files : storage::record_files {
+        std::string folder;
+        int refusal = 0;
+
+        int make_directory(const std::filesystem::path&) const { return refusal; }
+        int open(const std::filesystem::path& path) {
+            return path.string().starts_with(folder) ? record_files::open(path) : refusal;
+        }
+    };
+    for (const int refusal : {-EACCES, -ENOENT}) {
+        const extras_test::scratch place;
+        storage::basic_file_backend backend(place.path(), 1000,
+                                            confined_files{{}, place.path(), refusal});
+        CHECK(backend.read_all().empty());
+        CHECK(append_ones(backend));
+    }
+}
+
 TEST_CASE("What read_all returns is durable, although an earlier process failed to sync it") {
     for (std::uint64_t seed = 0; seed < 140; ++seed) {
         CAPTURE(seed);
