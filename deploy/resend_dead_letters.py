@@ -170,7 +170,9 @@ def main() -> None:
     parser.add_argument("letters", help="the sink's topic of dead letters, NAME.dead-letters")
     parser.add_argument("topic", help="the input topic; the program must read it under this name")
     parser.add_argument(
-        "--first-run", action="store_true", help="no letter of this topic was ever resent"
+        "--first-run",
+        action="store_true",
+        help="no letter of this topic was ever resent, and the job was never moved back",
     )
     arguments = parser.parse_args()
     signal.signal(signal.SIGTERM, signal.default_int_handler)  # so that it aborts too
