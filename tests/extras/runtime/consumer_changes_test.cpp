@@ -142,6 +142,21 @@ TEST_CASE("a key group that is added after a drop does not carry it out again") 
     CHECK(!has_logged(again.test, "totals_dropped"));
 }
 
+TEST_CASE("a drop that was never committed leaves the driver's checkpoint as it was") {
+    windowed_job first({.partitions = 1});
+    first.loop.drop_totals();
+    first.click(0, 0s);
+    first.commit();
+    windowed_job canary({.partitions = 1, .from = first.test.checkpoint()});
+    canary.loop.drop_totals(2);
+    canary.test.run();
+
+    windowed_job grown({.from = canary.test.checkpoint()});
+    grown.commit();
+    CHECK(!has_logged(grown.test, "window_partial"));
+    CHECK(grown.loop.committed_total().value.value_or(totals()).clicks.value() == 1);
+}
+
 TEST_CASE("totals of another type are refused, until drop_totals erases them and nothing else") {
     windowed_job first;
     const auto names = first.test.state().table<std::string, std::string>(1);

@@ -58,11 +58,9 @@ public:
         return nullptr;
     }
 
-    /// Forgets the summaries from before the drop_totals with this number.
-    void drop_summaries(std::uint32_t drop) {
-        std::erase_if(stored_.summaries,
-                      [&](const auto& each) { return is_dropped_summary(each.second, drop); });
-    }
+    /// Leaves out the summaries from before the drop_totals with this number. The next commit
+    /// erases them.
+    void drop_summaries(std::uint32_t drop) { drop_ = drop; }
     void begin_generation(std::uint32_t key_groups) {
         key_groups_ = key_groups;
         stream::checkpoint_restore<Summary> restore;
@@ -101,6 +99,8 @@ public:
         stored_.epoch = epoch;
         stored_.inputs = std::move(state.inputs);
         if (state.watermark) stored_.watermark = state.watermark;
+        std::erase_if(stored_.summaries,
+                      [&](const auto& each) { return is_dropped_summary(each.second, drop_); });
         if constexpr (has_summary)
             for (const auto& [group, summary] : state.summaries)
                 stored_.summaries[group] = wire::encode(summary);
@@ -141,7 +141,8 @@ private:
     }
     Summary merged_summary() const {
         Summary all{};
-        for ([[maybe_unused]] const auto& each : stored_.summaries) {
+        for (const auto& each : stored_.summaries) {
+            if (is_dropped_summary(each.second, drop_)) continue;
             if constexpr (has_summary)
                 crdt::merge(all, Summary::from_bytes(each.second));
             else
@@ -153,6 +154,7 @@ private:
 
     local_checkpoint stored_;
     std::uint32_t key_groups_ = 0;
+    std::uint32_t drop_ = 0;
     std::deque<event> events_;
     std::deque<stream::checkpoint_part> parts_;
     stream::epoch_kind kind_ = stream::epoch_kind::regular;
