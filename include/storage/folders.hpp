@@ -41,7 +41,8 @@ void sync_folders_above(Files& files, const std::filesystem::path& folder) {
         const std::filesystem::path parent = at.has_parent_path() ? at.parent_path() : ".";
         const int handle = files.open(parent / ".");
         // A folder that is forbidden, hidden or read-only has no name that this program has made.
-        if (handle == -EACCES || handle == -EPERM || handle == -ENOENT) continue;
+        const bool is_hidden = handle == -ENOENT || handle == -ENOTDIR || handle == -EXDEV;
+        if (handle == -EACCES || handle == -EPERM || is_hidden || is_unsupported(handle)) continue;
         const int result = open_file<Files>(files, handle, parent).sync();
         if (!is_unsupported(result) && result != -EROFS) succeed(result, "sync", parent);
     }

@@ -215,7 +215,7 @@ TEST_CASE("An empty folder opens on a file system that may not change or show th
             return path.string().starts_with(folder) ? record_files::open(path) : refusal;
         }
     };
-    for (const int refusal : {-EACCES, -ENOENT}) {
+    for (const int refusal : {-EACCES, -ENOENT, -EXDEV, -EINVAL}) {
         const extras_test::scratch place;
         storage::basic_file_backend backend(place.path(), 1000,
                                             confined_files{{}, place.path(), refusal});
