@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // A map measures its keys by their codec. That must not fail where 0.8, which did not, succeeded.
 #include <compare>
-#include <stdexcept>
 #include <string>
 #include <string_view>
 
@@ -37,6 +36,8 @@ struct symbol {
     auto operator<=>(const symbol&) const = default;
 };
 
+struct retired {};
+
 /// A later version of the program still reads such keys, but does not write them.
 struct old_key {
     static constexpr std::string_view schema_name = "old_key";
@@ -44,7 +45,7 @@ struct old_key {
     std::string text;
 
     void write(wire::writer& out) const {
-        if (is_retired) throw std::logic_error("this kind of key is retired");
+        if (is_retired) throw retired();
         wire::put(out, text);
     }
     void read(wire::reader& in) { wire::get(in, text); }

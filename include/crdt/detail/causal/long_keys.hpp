@@ -7,7 +7,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <exception>
 #include <functional>
 #include <memory>
 #include <new>
@@ -44,7 +43,7 @@ std::size_t unbounded_bytes([[maybe_unused]] const K& key) {
             return detail::nested_size(key);
         } catch (const std::bad_alloc&) {
             throw;
-        } catch (const std::exception&) {
+        } catch (...) {
             return 0; // a key may refuse to be written, and still be merged
         }
     }

@@ -7,7 +7,6 @@
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
-#include <exception>
 #include <new>
 #include <tuple>
 #include <type_traits>
@@ -38,7 +37,7 @@ std::size_t memory_of_reading(wire::reader& payer, const T& value) {
         bytes = wire::encode_nested(value);
     } catch (const std::bad_alloc&) {
         throw;
-    } catch (const std::exception&) {
+    } catch (...) {
         return 0; // a type may read values that it refuses to write
     }
     wire::reader r(bytes, {SIZE_MAX, SIZE_MAX, SIZE_MAX, SIZE_MAX});
