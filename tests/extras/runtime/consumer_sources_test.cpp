@@ -92,6 +92,8 @@ TEST_CASE("after a failed search for a broadcast topic's stable end, the worker 
     job.prices.rows = 20;
     job.prices.open_from = 15;
     job.restore_and_order();
+    CHECK(logged(job.test, "source_warning") ==
+          "cannot find the end of the input prices/0: timestamp out of range\n");
     job.prices.convert = std::identity();
     job.test.advance_clock(10s);
     job.test.commit();

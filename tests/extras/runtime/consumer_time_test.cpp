@@ -254,6 +254,17 @@ TEST_CASE("while all inputs are quiet, one that is not caught up is still named"
     CHECK(logged(job.test, "windows_waiting").find("behind/0") != std::string::npos);
 }
 
+TEST_CASE("an input whose clock stops is named, if an idle one has nothing else to follow") {
+    windowed_job job({.timing = robust_timing});
+    job.test.set_clock(noon);
+    job.run_for(59s, 1s, [&](seconds now) { job.click_everywhere(now); });
+    job.run_for(3min, 1s, [&](seconds now) { job.click(0, std::min(now, 62s)); });
+    CHECK(job.test.rows().empty());
+    CHECK(logged(job.test, "windows_waiting") ==
+          "the job's windows wait for the input clicks/0, whose records do not get past the time "
+          "1767268862000 ms since 1970, so idle inputs have nothing to follow\n");
+}
+
 TEST_CASE("an input is named if no two records in a row have a good time") {
     windowed_job job({.timing = robust_timing});
     job.test.set_clock(noon);
@@ -319,7 +330,9 @@ TEST_CASE("the second record after a real gap moves the watermark, also after a 
 
 /// Its search by time ends at the first offset, as Kafka's does at the marker of a transaction.
 struct topic_with_markers : extras::test_topic {
-    std::uint64_t offset_at(std::uint32_t p, timestamp time) const {
+    std::uint64_t offset_at(std::uint32_t p, timestamp time) {
+        if (time == stream::end_of_time && std::exchange(fails_once, false))
+            throw stream::source_failure("timed out");
         return time == stream::end_of_time ? test_topic::offset_at(p, time) : 0;
     }
     std::optional<stream::message> poll_message(std::uint32_t p) {
@@ -328,11 +341,14 @@ struct topic_with_markers : extras::test_topic {
     bool caught_up(std::uint32_t p) const { return polled_offset(p) >= end_offset(p); }
 
     std::uint64_t readable = 2;
+    bool fails_once = false;
 };
 
 TEST_CASE("a start at a time passes over earlier records that the search finds, across restores") {
     extras::consumer_driver<std::string> test;
     topic_with_markers clicks{test.topic(2)};
+    SUBCASE("with a sound source") {}
+    SUBCASE("although the search for the end fails once") { clicks.fails_once = true; }
     const auto emit = [&](const consumer_record& click) {
         test.output().emit(click.group, text_of(click.event_time));
     };

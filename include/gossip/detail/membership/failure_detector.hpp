@@ -83,7 +83,7 @@ public:
     void note_helper(member& from, member_id helper) { from.helper = last_helper_ = helper; }
 
     /// On a slow link, a suspect's answers may be queued behind its transfer. Small updates and
-    /// an application's messages do not count, because a member that hears nothing keeps sending them.
+    /// an application's messages do not count, because a deaf member keeps sending them.
     static void note_payload(const this_member& self, member& from, kind what, std::size_t bytes) {
         if (from.known.status != member_status::suspect || from.replaced) return;
         if (what == kind::application) return;

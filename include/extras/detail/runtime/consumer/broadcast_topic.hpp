@@ -3,6 +3,7 @@
 
 #include "../../../../wire/hash.hpp"
 #include "consumer_context.hpp"
+#include "stable_end.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -282,7 +283,7 @@ private:
     }
     /// Nothing if the source throws, or has overflowed on end_of_time.
     std::optional<std::uint64_t> search_stable_end(partition& input) {
-        const std::optional<std::uint64_t> end = source_->try_stable_end(input.number);
+        const auto end = try_stable_end(context_, *source_, input.number, input.name);
         input.next_search = end ? time_point::max() : context_.read_clock() + retry_period;
         if (!end || *end < polled_offset(input)) return std::nullopt;
         // After an overflow it answers with its first offset, which is not behind a new reader.

@@ -45,6 +45,7 @@ public:
     /// A record has come that is no dead letter, and no tombstone of a topic with time_of.
     void on_record() {
         last_record_ = context_.now;
+        if (!unmoved_since_) unmoved_since_ = context_.now;
         idle_barriers_ = 0;
         candidate_.reset();
     }
@@ -74,6 +75,7 @@ public:
         if (time <= latest_) return;
         latest_ = time;
         has_progressed_ = true;
+        unmoved_since_.reset();
     }
     /// At each barrier: the latest time, if records have moved it in this epoch.
     std::optional<stream::timestamp> take_progress() {
@@ -105,6 +107,13 @@ public:
         return options().idle.count() != 0 && context_.now <= last_caught_up_ + context_.timeout;
     }
 
+    /// Whether records keep coming, and for the timeout none has moved it.
+    bool has_stopped() const {
+        if (!unmoved_since_ || latest_ == stream::start_of_time) return false;
+        return last_record_ > *unmoved_since_ + context_.timeout &&
+               context_.now <= last_record_ + context_.timeout;
+    }
+
     void save(input_notes& into) const {
         into.previous = previous_;
         into.quiet_ms = waited_since(last_record_);
@@ -134,6 +143,7 @@ private:
     std::optional<std::pair<std::uint64_t, std::int64_t>> unhandled_; ///< its log and time
     bool has_progressed_ = false;
     clock::time_point last_record_;
+    std::optional<clock::time_point> unmoved_since_; ///< the first record after the last raise
     clock::time_point last_caught_up_ = context_.now;
 
     int idle_barriers_ = 0; ///< since the last record, up to two

@@ -7,7 +7,6 @@
 
 #include <concepts>
 #include <cstdint>
-#include <exception>
 #include <map>
 #include <memory>
 #include <optional>
@@ -55,15 +54,6 @@ public:
     // The first offset with this timestamp or a later one, else the end. It may wait.
     virtual bool can_find_offsets() const = 0;
     virtual std::uint64_t offset_at(std::uint32_t p, stream::timestamp time) = 0;
-    /// The end of the committed records, or nothing if the source throws. A source that was written
-    /// for 0.7 may always throw for end_of_time, or overflow on it and answer too early an offset.
-    std::optional<std::uint64_t> try_stable_end(std::uint32_t p) {
-        try {
-            return offset_at(p, stream::end_of_time);
-        } catch (const std::exception&) {
-            return std::nullopt;
-        }
-    }
 
     /// Makes a format hand out tombstones. Returns whether it would have dropped them.
     virtual bool keep_tombstones() = 0;

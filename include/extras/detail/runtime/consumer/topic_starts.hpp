@@ -5,6 +5,7 @@
 
 #include "../../../../stream/checkpointer_events.hpp"
 #include "consumer_context.hpp"
+#include "stable_end.hpp"
 
 #include <algorithm>
 #include <cstdint>
@@ -91,13 +92,16 @@ inline start_offsets starts_of_new_job(const consumer_context& context, const co
 }
 
 /// A search by time may end too early, so the start skips earlier records up to the present end.
-inline input_start start_at_time(source_port& source, std::uint32_t partition,
-                                 stream::timestamp time) {
-    const std::uint64_t found = source.offset_at(partition, time);
-    const std::optional<std::uint64_t> end = source.try_stable_end(partition);
-    // Search again, which throws if the source is down and has not just refused end_of_time.
-    if (!end) return {source.offset_at(partition, time)};
-    return found < *end ? input_start{found, time, *end} : input_start{found};
+inline input_start start_at_time(const consumer_context& context, const consumer_topic& topic,
+                                 std::uint32_t partition, stream::timestamp time) {
+    std::uint64_t found = 0;
+    std::optional<std::uint64_t> end;
+    // Only a source that twice answers the first question and not the second counts as refusing.
+    for (int round = 0; round < 2 && !end; ++round) {
+        found = topic.source->offset_at(partition, time);
+        end = try_stable_end(context, *topic.source, partition, topic.input_of(partition));
+    }
+    return end && found < *end ? input_start{found, time, *end} : input_start{found};
 }
 
 /// Partitions that are not in the result start at their beginning. It may wait for a server, and
@@ -114,7 +118,7 @@ inline start_offsets find_starts(consumer_context& context, const consumer_topic
     start_offsets starts;
     for (const std::uint32_t partition : partitions) {
         if (time != nullptr)
-            starts[partition] = start_at_time(*topic.source, partition, *time);
+            starts[partition] = start_at_time(context, topic, partition, *time);
         else
             starts[partition] = {topic.source->offset_at(partition, stream::end_of_time)};
     }

@@ -18,6 +18,7 @@ namespace joinery::extras::detail {
 ///
 /// An input holds up a window that others have passed if it is quiet and `idle` does not move it,
 /// or if a record that was written a timeout later still has an earlier time. A backlog is neither.
+/// With idle_follows_inputs, an input also does if its time has stopped and no other advances.
 class window_watch {
     using clock = consumer_context::clock;
 
@@ -31,6 +32,7 @@ public:
     void forget() {
         problem_.clear();
         waits_.clear();
+        last_progress_ = context_.now;
     }
 
     /// Once a second.
@@ -50,13 +52,18 @@ public:
             else if (is_silent(*input))
                 holding.push_back(input);
         }
-        if (holding.empty()) return problem_.clear();
+        if (aggregates_.progress()) last_progress_ = context_.now;
 
-        const bool is_new = problem_.empty();
-        problem_ = "the job's windows wait for the input " + holding.front()->name();
-        if (holding.size() > 1) problem_ += " and " + std::to_string(holding.size() - 1) + " more";
-        problem_ += cause_of(*holding.front());
-        if (is_new) context_.log(log_level::warning, "windows_waiting", problem_);
+        if (!holding.empty()) {
+            std::string which = holding.front()->name();
+            if (holding.size() > 1) which += " and " + std::to_string(holding.size() - 1) + " more";
+            report(which + cause_of(*holding.front()));
+        } else if (const consumer_input* stopped = find_stopped(streams, greatest)) {
+            report(stopped->name() + ", whose records do not get past the time " +
+                   text_of(stopped->time().latest()) + ", so idle inputs have nothing to follow");
+        } else {
+            problem_.clear();
+        }
     }
 
 private:
@@ -68,6 +75,25 @@ private:
         std::optional<std::uint64_t> overdue_from = {};
     };
 
+    static std::string text_of(stream::timestamp time) {
+        return std::to_string(time.time_since_epoch().count()) + " ms since 1970";
+    }
+    void report(const std::string& input_and_cause) {
+        const bool is_new = problem_.empty();
+        problem_ = "the job's windows wait for the input " + input_and_cause;
+        if (is_new) context_.log(log_level::warning, "windows_waiting", problem_);
+    }
+    /// The idle inputs that wait for it may be another worker's.
+    const consumer_input* find_stopped(const std::vector<const consumer_input*>& streams,
+                                       stream::timestamp greatest) const {
+        const bool has_nothing_to_follow = context_.options.idle_follows_inputs &&
+                                           context_.now > last_progress_ + context_.timeout;
+        if (!has_nothing_to_follow || !aggregates_.held_window_end(stream::start_of_time, greatest))
+            return nullptr;
+        for (const consumer_input* input : streams)
+            if (input->time().has_stopped()) return input;
+        return nullptr;
+    }
     static std::vector<const consumer_input*> open_streams(const assignment& inputs) {
         std::vector<const consumer_input*> all;
         for (const auto& [id, group] : inputs.groups())
@@ -98,7 +124,7 @@ private:
             const stream::timestamp time = input.last_timed().time;
             if (time == stream::start_of_time) return ", whose records have no time";
             return ", whose records are behind those of others: the time of its last one is " +
-                   std::to_string(time.time_since_epoch().count()) + " ms since 1970";
+                   text_of(time);
         }
         std::string cause = ", where no record has come for longer than epoch_timeout";
         if (input.has_only_tombstones())
@@ -113,6 +139,7 @@ private:
     consumer_context& context_;
     const aggregates_port& aggregates_;
     std::string problem_;
+    clock::time_point last_progress_ = {}; ///< of any input of the job
     std::map<const consumer_input*, wait> waits_;
 };
 
