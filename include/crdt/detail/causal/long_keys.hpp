@@ -34,6 +34,8 @@ std::size_t unbounded_bytes([[maybe_unused]] const K& key) {
         std::apply([&](const auto&... each) { ((all += detail::unbounded_bytes(each)), ...); },
                    key);
         return all;
+    } else if constexpr (std::is_same_v<K, wire::unknown_members>) {
+        return key.bytes().size();
     } else if constexpr (wire::detail::field_coded<K> && !wire::native<K>) {
         wire::for_each_field<K>(
             [&]<class Field>(Field) { all += detail::unbounded_bytes(Field::get(key)); });
