@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../../crdt/detail/value/bottom.hpp"
 #include "../../../crdt/entries.hpp"
 
 // A live delta has written one field of many. These do next to nothing for the others.
