@@ -1,9 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 # Where `scripts/test --ci` runs the modules' tests that have generated cases. A short one runs at
 # full size under ASan. A long one of the core runs at full size in the optimised build. Any other
-# long one runs under ASan with 1/20 of its cases, except that those of shards are left to --all.
+# long one runs under ASan with 1/20 of its cases. Those of shards and of finite and live jobs are
+# left to --all.
 
 set(outside_the_core "^(coordination|shards|stream)/")
+set(shards_and_jobs "^(shards/|stream/(live|worker)_)")
 
 # At full size, these take more than about 12 seconds under the sanitizers. That is what it costs to
 # compile a file again.
@@ -58,7 +60,7 @@ function(joinery_is_built_in_ci variable test)
     set(is_optimised TRUE)
   endif()
   set(${variable} TRUE)
-  if((test MATCHES "^shards/" AND NOT is_short)
+  if((test MATCHES "${shards_and_jobs}" AND NOT is_short)
       OR (JOINERY_TEST_PART STREQUAL "generated" AND NOT is_optimised)
       OR (JOINERY_SANITIZE AND is_optimised AND NOT test IN_LIST sampled_tests))
     set(${variable} FALSE)

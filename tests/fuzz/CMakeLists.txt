@@ -28,6 +28,9 @@ endif()
 # The tests run each target for a moment, from its seeds and its kept corpus; scripts/test --fuzz
 # runs them for longer.
 set(JOINERY_FUZZ_SECONDS 4 CACHE STRING "Seconds that the tests spend on each fuzz target")
+if(JOINERY_CI) # libFuzzer runs all seeds and the whole corpus, whatever the time limit
+  set(JOINERY_FUZZ_SECONDS 1)
+endif()
 option(JOINERY_FUZZ_CORES "Compile the cores anew, so that libFuzzer sees their branches" ON)
 
 add_executable(joinery_fuzz_seeds seeds.cpp memory.cpp)
