@@ -90,8 +90,8 @@ public:
         joinery::gossip::detail::members::incoming came;
         it_.receive({}, datagram, came);
         if (came.from == nullptr || is_membership(came.what)) return;
-        std::vector<std::byte> message{static_cast<std::byte>(came.what)};
-        message.insert(message.end(), came.message.begin(), came.message.end());
+        std::vector<std::byte> message(came.message.begin(), came.message.end());
+        message.insert(message.begin(), static_cast<std::byte>(came.what));
         heard.push_back(std::move(message));
     }
     // Says what a member has to say by itself, such as answers to pings.

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "../../../containers/column.hpp"
+#include "../../../containers/detail/builtins.hpp"
 #include "../../../wire/codec.hpp"
 #include "../../../wire/mac.hpp"
 #include "../../id_set.hpp"
@@ -78,6 +79,11 @@ class key_scope {
 public:
     using bytes = containers::column<std::byte>;
 
+// g++ 16 does not see that the destructor takes this scope off the trail.
+#if JOINERY_GNU_BUILTINS && !defined(__clang__)
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wdangling-pointer"
+#endif
     template <class F, class K>
     key_scope(F& f, entry_id container, const K& key)
         : path(path_of(container, key)), container_(container), key_(&key), put_(put_key<K>) {
@@ -87,6 +93,9 @@ public:
         outer_ = trail->innermost;
         trail->innermost = this;
     }
+#if JOINERY_GNU_BUILTINS && !defined(__clang__)
+#pragma GCC diagnostic pop
+#endif
     key_scope(const key_scope&) = delete;
     key_scope& operator=(const key_scope&) = delete;
     ~key_scope() {
