@@ -48,10 +48,11 @@ set_tests_properties(headers.linked_build PROPERTIES FIXTURES_SETUP headers_link
 set_tests_properties(headers.linked headers.early PROPERTIES FIXTURES_REQUIRED headers_linked)
 
 separate_arguments(flags NATIVE_COMMAND "${CMAKE_CXX_FLAGS}")
-set(compile "${CMAKE_CXX_COMPILER}" -std=c++20 ${flags} "-I${PROJECT_SOURCE_DIR}/include"
+set(options "-I${PROJECT_SOURCE_DIR}/include"
   "$<FILTER:$<TARGET_PROPERTY:joinery_headers,COMPILE_OPTIONS>,INCLUDE,.>"
   "-idirafter$<JOIN:$<FILTER:$<TARGET_PROPERTY:joinery_headers,INCLUDE_DIRECTORIES>,EXCLUDE,\
 ^${PROJECT_SOURCE_DIR}/include$>,$<SEMICOLON>-idirafter>")
+set(compile "${CMAKE_CXX_COMPILER}" -std=c++20 ${flags} ${options})
 add_test(NAME headers.compiled COMMAND ${compile} -DJOINERY_COMPILED -fsyntax-only -x c++ "${all}"
   COMMAND_EXPAND_LISTS)
 
@@ -78,7 +79,21 @@ if(joinery_asio_FOUND AND NOT JOINERY_CI)
   set_tests_properties(headers.macos PROPERTIES SKIP_REGULAR_EXPRESSION "SKIPPED: ")
 endif()
 
+# headers_with(<test> <compiler> <standard>): skipped unless the compiler has that standard.
+function(headers_with test compiler standard)
+  execute_process(COMMAND ${compiler} -std=${standard} -fsyntax-only -x c++ /dev/null
+    RESULT_VARIABLE status OUTPUT_QUIET ERROR_QUIET)
+  if(status EQUAL 0)
+    add_test(NAME ${test} COMMAND_EXPAND_LISTS
+      COMMAND ${compiler} -std=${standard} ${options} -fsyntax-only -x c++ "${all}")
+  else()
+    joinery_skip(${test} "it needs ${compiler} with -std=${standard}")
+  endif()
+endfunction()
+
 if(NOT JOINERY_CI)
+  headers_with(headers.oldest_gcc g++-12 c++20)
+  headers_with(headers.newest_standard g++ c++26)
   include(bench.cmake)
 endif()
 

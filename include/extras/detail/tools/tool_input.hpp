@@ -21,6 +21,7 @@
 #include <sstream>
 #include <stdexcept>
 #include <string>
+#include <string_view>
 #include <system_error>
 #include <utility>
 #include <vector>
@@ -76,7 +77,8 @@ private:
     static void expect_own_type(const std::vector<storage::stored_record>& records) try {
         const gossip::stored_replica<State> found(records);
     } catch (const wire::decode_error& wrong) {
-        const auto snapshot = std::ranges::find(records, "replica", &storage::stored_record::name);
+        const auto snapshot =
+            std::ranges::find(records, std::string_view("replica"), &storage::stored_record::name);
         if (snapshot == records.end()) throw;
         throw std::runtime_error(with_types<State>(wrong, snapshot->bytes));
     }
