@@ -12,12 +12,12 @@
     <dependency>
       <groupId>com.google.googlejavaformat</groupId>
       <artifactId>google-java-format</artifactId>
-      <version>1.28.0</version>
+      <version>2.0.0</version>
     </dependency>
     <dependency>
       <groupId>com.puppycrawl.tools</groupId>
       <artifactId>checkstyle</artifactId>
-      <version>10.26.1</version>
+      <version>14.6.0</version>
       <exclusions>
         <exclusion>
           <groupId>org.apache.maven.doxia</groupId>
@@ -39,7 +39,7 @@
     <plugins>
       <plugin>
         <artifactId>maven-dependency-plugin</artifactId>
-        <version>3.8.1</version>
+        <version>3.11.0</version>
         <configuration>
           <outputDirectory>${project.basedir}/../../../build/java-style</outputDirectory>
         </configuration>

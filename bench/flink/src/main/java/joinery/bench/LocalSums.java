@@ -116,11 +116,9 @@ public final class LocalSums {
 
         @Override
         public void endInput() {
-            totals.forEach(
-                    (key, total) ->
-                            output.collect(
-                                    new StreamRecord<>(
-                                            key + ',' + total.count + ',' + total.cents)));
+            totals.forEach((key, total) ->
+                    output.collect(
+                            new StreamRecord<>(key + ',' + total.count + ',' + total.cents)));
             totals = new HashMap<>();
         }
     }
