@@ -4,7 +4,7 @@
 set(CMAKE_SYSTEM_NAME Linux)
 set(optimisation -O0)
 if(PLATFORM STREQUAL "32-bit")
-  set(CMAKE_CXX_COMPILER g++)
+  set(CMAKE_CXX_COMPILER /usr/bin/g++) # apt has 32-bit libraries only for the system's compiler
   set(flags -m32 -idirafter /usr/include/x86_64-linux-gnu) # the kernel's headers serve both widths
 elseif(PLATFORM STREQUAL "libc++")
   set(CMAKE_CXX_COMPILER "${CLANG}")

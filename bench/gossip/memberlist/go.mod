@@ -2,7 +2,7 @@
 
 module memberlist-driver
 
-go 1.25.0
+go 1.27.0
 
 require github.com/hashicorp/memberlist v0.7.0
 

@@ -268,9 +268,9 @@ TEST_CASE("the watched client of librdkafka 2.8" * doctest::skip()) {
 
 // From 2.2 to 2.9, a full queue holds a partition back for a second by default, even after a seek.
 TEST_CASE("Kafka: with librdkafka 2.8, the check of a batch does not wait for a fetch backoff") {
-    const auto bundled = extras_test::setup_folder() / "confluent-kafka/confluent_kafka.libs";
+    const auto bundled = extras_test::setup_folder() / "librdkafka-2.8/confluent_kafka.libs";
     if (!extras_test::has_kafka() ||
-        !joinery_test::has(std::filesystem::exists(bundled), "build/confluent-kafka"))
+        !joinery_test::has(std::filesystem::exists(bundled), "build/librdkafka-2.8"))
         return;
     const extras_test::scratch folder;
     for (const auto& each : std::filesystem::directory_iterator(bundled))
