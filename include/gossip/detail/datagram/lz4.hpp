@@ -37,12 +37,13 @@ public:
     }
 
 private:
-    static constexpr int max_hash_bits = 12;
+    static constexpr unsigned max_hash_bits = 12;
 
     compressor(bytes_view plain, std::byte* out)
         : plain_(plain),
           out_(out),
-          hash_bits_(std::clamp(static_cast<int>(std::bit_width(plain.size())), 1, max_hash_bits)) {
+          hash_bits_(
+              std::clamp(static_cast<unsigned>(std::bit_width(plain.size())), 1U, max_hash_bits)) {
         std::fill_n(places_.begin(), std::size_t{1} << hash_bits_, 0);
     }
 
@@ -105,7 +106,7 @@ private:
     bytes_view plain_;
     std::byte* out_;
     std::size_t written_ = 0; ///< bytes of `plain_` that the block has
-    int hash_bits_;
+    unsigned hash_bits_;
     std::array<std::uint16_t, std::size_t{1} << max_hash_bits> places_;
 };
 

@@ -48,9 +48,7 @@ public:
     // When
     /// Something has happened that the others should hear of within the next intervals.
     void stir(const peer_table& peers) {
-        const std::size_t size = peers.members.live_count();
-        hot_until_ = peers.now() +
-                     peers.settings.interval * (8 + 2 * static_cast<int>(std::bit_width(size)));
+        hot_until_ = peers.now() + peers.settings.interval * (8 + 2 * peers.hops());
     }
     bool is_hot(const peer_table& peers) const { return peers.now() < hot_until_; }
     /// Within this time, nearly every item reaches every member.
