@@ -3,9 +3,12 @@
 
     (gdb) source scripts/joinery-gdb.py
 
-It reads memory and calls nothing, so it works on core files. It needs the printers of libstdc++,
-which gdb loads by itself. `print -raw-values -- x` shows the members.
+It reads memory and calls nothing, so it works on core files. It needs the printers of libstdc++.
+`print -raw-values -- x` shows the members.
 """
+import importlib
+import sys
+from pathlib import Path
 from typing import NamedTuple, Optional, Union
 
 import gdb
@@ -212,9 +215,18 @@ class Printer:
         return ((str(i), each) for i, each in enumerate(self._values))
 
 
+def load_standard_printers() -> None:
+    """gdb loads them with the system's libstdc++, but not with a static one or conda's."""
+    folder = Path("/usr/share/gcc/python")
+    if "libstdcxx" not in sys.modules and (folder / "libstdcxx").is_dir():
+        sys.path.append(str(folder))
+        importlib.import_module("libstdcxx.v6").register_libstdcxx_printers(None)
+
+
 def printer_of(value):
     if not str(value.type.strip_typedefs().unqualified().tag).startswith("joinery::crdt::"):
         return None
+    load_standard_printers()
     kind = name_of(value)
     if kind in STORES:
         kind, value = STORES[kind], value["store_"]
