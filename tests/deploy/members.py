@@ -67,7 +67,11 @@ class Member:
 
     def stop(self) -> None:
         self.process.terminate()
-        assert self.process.wait(120) == 0, f"{self.name} has not ended cleanly"
+        self.wait_until_stopped()
+
+    def wait_until_stopped(self) -> None:
+        status = self.process.wait(120)
+        assert status == 0, f"{self.name} has ended with status {status}"
 
     def kill(self) -> None:
         if self.process is not None:

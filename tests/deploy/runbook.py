@@ -69,7 +69,7 @@ class Runbook:
         for each in self.members:
             each.process.terminate()
         for each in self.members:
-            each.stop()
+            each.wait_until_stopped()
         Path(self.cluster.settings["SECRET"]).write_bytes(os.urandom(32))
         self.cluster.start()
 
