@@ -25,7 +25,7 @@ struct Mallinfo {
     keepcost: usize,
 }
 
-extern "C" {
+unsafe extern "C" {
     fn clock_gettime(clock: i32, now: *mut Timespec) -> i32;
     fn mallinfo2() -> Mallinfo;
 }
@@ -45,7 +45,7 @@ pub fn timed<T>(work: impl FnOnce() -> T) -> (f64, T) {
 }
 
 /// Callgrind counts the instructions of each call of this.
-#[no_mangle]
+#[unsafe(no_mangle)]
 #[inline(never)]
 fn counted_phase(work: &mut dyn FnMut()) {
     work();
