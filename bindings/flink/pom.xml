@@ -66,7 +66,7 @@
         <version>3.7.0</version>
         <configuration>
           <failIfNoTests>true</failIfNoTests>
-          <argLine>-XX:TieredStopAtLevel=1 -XX:+UseSerialGC</argLine>
+          <argLine>-XX:TieredStopAtLevel=1 -XX:+UseSerialGC --enable-native-access=ALL-UNNAMED</argLine>
           <systemPropertyVariables>
             <jna.library.path>${project.build.directory}/../native</jna.library.path>
           </systemPropertyVariables>
