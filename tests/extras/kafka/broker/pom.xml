@@ -12,7 +12,8 @@
     <dependency>
       <groupId>org.apache.kafka</groupId>
       <artifactId>kafka_2.13</artifactId>
-      <version>4.4.0</version>
+      <!-- 4.4.0 can lose a commit when it is killed, see docs/extras/kafka.md. -->
+      <version>4.1.2</version>
     </dependency>
   </dependencies>
   <build>
