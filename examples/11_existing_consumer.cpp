@@ -30,7 +30,7 @@ struct sales {                                                                  
     using totals = joinery::crdt::g_counter;                                             // added
     void process(batch& sum, std::string_view order) const { sum += price_of(order); }   // added
     totals fold(batch sum, auto by, totals all) const { return all.increment(by, sum); } // added
-};                                                                                       // added
+}; // added
 
 /// The group gives this client partitions, or takes them back.
 struct group : RdKafka::RebalanceCb {

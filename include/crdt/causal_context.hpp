@@ -367,9 +367,8 @@ private:
             if (const change made = change_by(added[i]); !made.none && made.from == made.to)
                 to_pages();
         if (many_)
-            many_->make_room_for(added.size(), [&](std::size_t i) {
-                return dot{added[i].replica, added[i].first};
-            });
+            many_->make_room_for(
+                added.size(), [&](std::size_t i) { return dot{added[i].replica, added[i].first}; });
         bool grew = false;
         for (const auto& i : added) grew |= add(i);
         return grew;

@@ -211,9 +211,8 @@ public:
     void for_leaf(const view& v, F f) const {
         const node* const found = entry_of(*v.key);
         if (found == nullptr) return;
-        found->second.for_leaf(v.below, [&](const dot& d, const auto& below) {
-            f(d, view{&found->first, below});
-        });
+        found->second.for_leaf(
+            v.below, [&](const dot& d, const auto& below) { f(d, view{&found->first, below}); });
     }
 
     /// Takes the store under `key` out of its place for a change; settle() must follow before

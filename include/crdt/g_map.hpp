@@ -357,9 +357,7 @@ public:
                 split_value(entry.first, entry.second, room, parts);
             else
                 parts.add(detail::nested_size(entry.first) + detail::nested_size(entry.second),
-                          [&](g_map& part) {
-                              part.values_.append({entry.first, entry.second});
-                          });
+                          [&](g_map& part) { part.values_.append({entry.first, entry.second}); });
         }
         parts.flush();
     }
@@ -441,9 +439,9 @@ private:
         L here{};
         std::size_t billed = 0;
         crdt::split(value, detail::room_after(room, key_bytes), [&](L piece) {
-            auto bytes = (std::max)(
-                billed,
-                key_bytes + wire::encoded_size(billed == 0 ? piece : crdt::join(here, piece)));
+            auto bytes =
+                (std::max)(billed, key_bytes + wire::encoded_size(
+                                                   billed == 0 ? piece : crdt::join(here, piece)));
             if (billed != 0 && !parts.fits(bytes - billed)) {
                 parts.flush();
                 here = L{};

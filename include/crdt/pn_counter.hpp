@@ -66,7 +66,7 @@ public:
 private:
     /// Raises one of the two sums of `self`.
     template <class Amount>
-    pn_counter raise_sum(replica_id self, std::uint64_t detail::count_pair::*sum, Amount amount) {
+    pn_counter raise_sum(replica_id self, std::uint64_t detail::count_pair::* sum, Amount amount) {
         std::size_t place = 0;
         detail::count_pair* const mine = slots_.slot_of(self, place);
         detail::count_pair after;

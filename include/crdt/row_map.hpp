@@ -100,7 +100,7 @@ public:
     }
     /// One field without a copy, as or_map::find gives it; null if the row or the field is empty.
     template <class C>
-    const typename C::store* find(const K& key, C Row::*field) const {
+    const typename C::store* find(const K& key, C Row::* field) const {
         return contains(key) ? column_in(*this, field).find(key) : nullptr;
     }
     bool contains(const K& key) const { return keys_.contains(key); }
@@ -147,7 +147,7 @@ private:
         return column_of<decltype(field)>{}(map);
     }
     template <class Map, class C>
-    static auto& column_in(Map& map, C Row::*field) {
+    static auto& column_in(Map& map, C Row::* field) {
         const Row& sample = detail::bottom_of<Row>();
         std::conditional_t<std::is_const_v<Map>, const or_map<K, C>, or_map<K, C>>* found = nullptr;
         wire::for_each_field<Row>([&]<class Field>(Field) {

@@ -96,9 +96,8 @@ public:
     /// holds once the splices before are done.
     template <std::invocable<const splice&> F>
     bool merge(const text& delta, F f) {
-        return core::merge_with_changes(delta, [&](const auto& each) {
-            f(splice{each.offset, each.erased, each.inserted});
-        });
+        return core::merge_with_changes(
+            delta, [&](const auto& each) { f(splice{each.offset, each.erased, each.inserted}); });
     }
     /// The same with `offset` and `erased` in an editor's units: `merge<utf16>(delta, f)`.
     template <text_unit Unit, std::invocable<const splice&> F>

@@ -51,7 +51,7 @@ public:
     }
     /// The same for f(field&, id) on one field of a struct, named as `&board::nodes`.
     template <class Field, std::same_as<State> Struct, class F>
-    [[nodiscard]] auto record(Field Struct::*field, F f) {
+    [[nodiscard]] auto record(Field Struct::* field, F f) {
         return recording(on_field(field, std::move(f)), false);
     }
     /// As record(), but the update joins the last step: a further letter of a word, or another
@@ -61,7 +61,7 @@ public:
         return recording(std::move(f), true);
     }
     template <class Field, std::same_as<State> Struct, class F>
-    [[nodiscard]] auto extend(Field Struct::*field, F f) {
+    [[nodiscard]] auto extend(Field Struct::* field, F f) {
         return recording(on_field(field, std::move(f)), true);
     }
 
@@ -102,7 +102,7 @@ private:
     using recorder = typename step::recorder;
 
     template <class Field, class Struct, class F>
-    static auto on_field(Field Struct::*field, F f) {
+    static auto on_field(Field Struct::* field, F f) {
         static_assert(detail::has_causal_field<Field>,
                       "only causal types can be undone: for an lww_map take an or_map of "
                       "mv_register, for a counter causal_counter, for a tree ordered_tree");

@@ -58,8 +58,7 @@ bool advance_until(Store& store, Component& component, Condition is_done,
 /// The same for a time, without a condition: what is due is done, and changes are awaited.
 template <coordination::cell Store, class Component>
 void advance(Store& store, Component& component, coordination::duration patience = {}) {
-    advance_until(
-        store, component, [] { return false; }, patience);
+    advance_until(store, component, [] { return false; }, patience);
 }
 
 /// Lets go of a lock or a leadership and tells the others, who otherwise wait for its lease to end.
@@ -70,8 +69,7 @@ bool release(Store& store, Component& component,
         component.resign();
     else
         component.release();
-    return advance_until(
-        store, component, [&] { return !component.is_leaving(); }, patience);
+    return advance_until(store, component, [&] { return !component.is_leaving(); }, patience);
 }
 
 /// Waits in line for the lock. If it does not hold in time it leaves the line and returns false.

@@ -141,8 +141,7 @@ public:
     bool run(Worker& worker, Source& source,
              std::function<void(const typename Worker::step&)> sink = nullptr) {
         return with_pool([&](detail::feed_schedule pool) {
-            detail::fed_worker fed(
-                worker, source, std::move(sink), [this] { wake(); }, pool);
+            detail::fed_worker fed(worker, source, std::move(sink), [this] { wake(); }, pool);
             return run_job(worker, fed);
         });
     }

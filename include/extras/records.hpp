@@ -70,7 +70,7 @@ public:
         if (!made[0].ok()) throw records_error(made[0]);
     }
     template <class Field, class F>
-    void update(const std::string& key, Field T::*field, F f) {
+    void update(const std::string& key, Field T::* field, F f) {
         warn_if_lost<Field, F>();
         update(key, [&](T& all, crdt::replica_id id) { run(all.*field, f, all.*field, id); });
     }

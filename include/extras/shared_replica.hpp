@@ -89,7 +89,7 @@ public:
         return replica_.update(options_.max_unstored, options_.update_timeout, f);
     }
     template <class Field, class F>
-    update_handle update(Field State::*field, F f) {
+    update_handle update(Field State::* field, F f) {
         return update(gossip::detail::on_field(field, f));
     }
     /// A stamp for a register or a map, later than those of the state. Taken inside the function of

@@ -75,7 +75,7 @@ public:
         : state_(state), self_(self), other_(other), had_no_effect_(had_no_effect) {}
 
     template <class Field, class F>
-    void operator()(Field State::*field, F f) {
+    void operator()(Field State::* field, F f) {
         static_assert(detail::returns_delta<F, Field>);
         original().record(f, state_.*field, original().delta_.*field);
     }
@@ -126,7 +126,7 @@ namespace detail {
 
 /// Makes the function of an update of one field one of the state.
 template <class State, class Field, class F>
-auto on_field(Field State::*field, F& f) {
+auto on_field(Field State::* field, F& f) {
     static_assert(returns_delta<F, Field>);
     return crdt::detail::in_place{[field, &f](State& state, crdt::replica_id id) {
         State delta{};

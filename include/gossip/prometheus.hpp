@@ -23,14 +23,14 @@ namespace detail::prometheus {
 template <class Counts>
 struct metric_of {
     std::string_view name;
-    std::uint64_t Counts::*value;
+    std::uint64_t Counts::* value;
     std::string_view help;
 };
 using metric = metric_of<statistics>;
 /// One of several samples of a family.
 struct part {
     std::string_view name;
-    std::uint64_t statistics::*value;
+    std::uint64_t statistics::* value;
 };
 
 inline constexpr std::array<std::string_view, statistics::kinds> kind_names{

@@ -103,7 +103,7 @@ public:
     }
     /// One change of one field.
     template <class Field, class F>
-    ticket update(Field State::*field, F f) {
+    ticket update(Field State::* field, F f) {
         return update(detail::on_field(field, f));
     }
 

@@ -246,19 +246,20 @@ private:
             restart(here);
             return;
         }
-        pending_.ask(
-            up_to, turn_ + 1,
-            [&](const detail::group& widest, const detail::pending::request& how) {
-                const hint asked = how.level == 0 ? better_hint(here) : hint{how.level, how.as};
-                const unsigned level = (std::max)(asked.level, widest.level);
-                const auto kind = asked.as == detail::mode::cells && Index::width > 0
-                                      ? detail::block::want_cells
-                                  : asked.as == detail::mode::lists ? detail::block::want_lists
-                                                                    : detail::block::want_digests;
-                const unsigned deeper = level - widest.level;
-                const std::uint64_t length = deeper >= 63 ? 1 : std::uint64_t{1} << deeper;
-                building().add(kind, level, {widest.first_child(deeper), length});
-            });
+        pending_.ask(up_to, turn_ + 1,
+                     [&](const detail::group& widest, const detail::pending::request& how) {
+                         const hint asked =
+                             how.level == 0 ? better_hint(here) : hint{how.level, how.as};
+                         const unsigned level = (std::max)(asked.level, widest.level);
+                         const auto kind = asked.as == detail::mode::cells && Index::width > 0
+                                               ? detail::block::want_cells
+                                           : asked.as == detail::mode::lists
+                                               ? detail::block::want_lists
+                                               : detail::block::want_digests;
+                         const unsigned deeper = level - widest.level;
+                         const std::uint64_t length = deeper >= 63 ? 1 : std::uint64_t{1} << deeper;
+                         building().add(kind, level, {widest.first_child(deeper), length});
+                     });
     }
 
     // What the groups held that have been decoded tells better than the estimate how large they

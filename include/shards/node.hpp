@@ -44,7 +44,7 @@ class node {
     static_assert(crdt::join_semilattice<crdt::checked_lattice<State>>);
     static_assert((wire::named_schema<Operations> && ...),
                   "each command and query needs `static constexpr std::string_view schema_name`");
-    static_assert(((detail::command<Operations, State> || detail::query<Operations, State>)&&...),
+    static_assert(((detail::command<Operations, State> || detail::query<Operations, State>) && ...),
                   "a command has `void operator()(gossip::changes<state>&) const`; a query has a "
                   "type `answer` and `void operator()(answer&, string_view, const state&) const`");
     static_assert(detail::have_distinct_names<census, Operations...>(),

@@ -43,7 +43,7 @@ public:
         return result(::write(handle, from.data(), from.size()));
     }
     std::int64_t size(int handle) {
-        struct stat file {};
+        struct stat file{};
         if (::fstat(handle, &file) != 0) return -errno;
         return S_ISREG(file.st_mode) ? std::int64_t{file.st_size} : -EINVAL;
     }
@@ -61,7 +61,7 @@ public:
     }
     int remove(const std::filesystem::path& path) { return result(::unlink(path.c_str())); }
     int exists(const std::filesystem::path& path) {
-        struct stat found {};
+        struct stat found{};
         if (::lstat(path.c_str(), &found) == 0) return 1;
         return errno == ENOENT || errno == ENOTDIR ? 0 : -errno;
     }

@@ -45,13 +45,13 @@ public:
     }
     std::uint64_t born(int handle) {
 #ifdef STATX_BTIME
-        struct statx found {};
+        struct statx found{};
         if (::statx(handle, "", AT_EMPTY_PATH, STATX_BTIME, &found) != 0) return 0;
         if ((found.stx_mask & STATX_BTIME) == 0 || found.stx_btime.tv_sec < 0) return 0;
         return static_cast<std::uint64_t>(found.stx_btime.tv_sec) * 1'000'000'000U +
                found.stx_btime.tv_nsec;
 #elif defined(__APPLE__)
-        struct stat found {};
+        struct stat found{};
         if (::fstat(handle, &found) != 0 || found.st_birthtimespec.tv_sec < 0) return 0;
         return static_cast<std::uint64_t>(found.st_birthtimespec.tv_sec) * 1'000'000'000U +
                static_cast<std::uint64_t>(found.st_birthtimespec.tv_nsec);

@@ -441,7 +441,7 @@ private:
         rest.split_part(&windowed::windows_, room, f);
     }
     template <class Part, class F>
-    void split_part(Part windowed::*which, std::size_t room, F& f) const {
+    void split_part(Part windowed::* which, std::size_t room, F& f) const {
         crdt::split(this->*which, room, [&](Part piece) {
             windowed lifted;
             lifted.*which = std::move(piece);

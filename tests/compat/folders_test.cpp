@@ -156,8 +156,7 @@ TEST_CASE("a live job takes over the sinks of a finite one, which then fails") {
             CHECK_THROWS_WITH_AS(sink.write(step{last, last, {}}, finite_rows), why,
                                  stream::store_failure);
         };
-        take_over(
-            out.files, [](auto& files) { files.write("live"); }, lines_of);
+        take_over(out.files, [](auto& files) { files.write("live"); }, lines_of);
         take_over(
             out.rows, [](auto& db) { db.insert("steps", "live"); }, [](sqlite3*, const auto&) {});
         CHECK(extras_test::read_file(folder / "out/0/lines") == lines + "live");

@@ -228,11 +228,11 @@ private:
             std::cout << next->to << ' ' << hex(std::span(buffer).first(next->size)) << '\n';
     }
 
-    void count(crdt::g_counter board::*counter) {
+    void count(crdt::g_counter board::* counter) {
         engine_.update(counter, [](auto& c, auto self) { return c.increment(self); });
     }
 
-    void count_page(crdt::g_counter page::*counter) {
+    void count_page(crdt::g_counter page::* counter) {
         engine_.update(&board::pages, [&](auto& pages, auto id) {
             return pages.update(id, "page", [&](page& one, auto self) {
                 page delta;

@@ -73,8 +73,7 @@ inline void counters(const folder& to) {
     crdt::causal_counter hundred;
     hundred.increment(ann, 100);
     to.save("causal_counter",
-            both(
-                hundred, [](auto& c) { c.reset(ann); }, [](auto& c) { c.increment(bob, 7); }));
+            both(hundred, [](auto& c) { c.reset(ann); }, [](auto& c) { c.increment(bob, 7); }));
     crdt::bounded_counter stock;
     stock.increment(ann, 10);
     stock.increment(bob, 5);

@@ -50,13 +50,13 @@ struct fixed_connection : detail::http_connection {
     detail::http_answer answer;
 };
 detail::etcd::session session_with(int status, const std::string& body) {
-    return {
-        {"a", "b"},
-        {.transport =
-             [=](const std::string&) {
-                 return std::make_unique<fixed_connection>(detail::http_answer{status, true, body});
-             },
-         .password = "sesame"}};
+    return {{"a", "b"},
+            {.transport =
+                 [=](const std::string&) {
+                     return std::make_unique<fixed_connection>(
+                         detail::http_answer{status, true, body});
+                 },
+             .password = "sesame"}};
 }
 
 } // namespace

@@ -151,9 +151,8 @@ TEST_CASE("hints at members that are not there are few at a time") {
 }
 
 TEST_CASE("small blobs that are offered and never given are few") {
-    check_talk(50'000 / slower(), 10us, [](std::uint64_t round) {
-        return detail::offer_message{{round, 1}, 1};
-    });
+    check_talk(50'000 / slower(), 10us,
+               [](std::uint64_t round) { return detail::offer_message{{round, 1}, 1}; });
 }
 
 TEST_CASE("a blob in very small pieces is not gathered for ever") {

@@ -62,7 +62,7 @@ private:
     }
 
     template <class Field, class F>
-    void mutate(shared_state& state, std::size_t at, Field shared_state::*field, F f) {
+    void mutate(shared_state& state, std::size_t at, Field shared_state::* field, F f) {
         const shared_state before = state;
         shared_state delta;
         delta.*field = f(state.*field, ids_[at]);

@@ -14,8 +14,7 @@ namespace {
 #ifdef __x86_64__
 [[gnu::target("arch=nocona")]]
 #endif
-std::uint64_t
-mix_with_3(std::uint64_t word) {
+std::uint64_t mix_with_3(std::uint64_t word) {
     return wire::mix(word, 3);
 }
 

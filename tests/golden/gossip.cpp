@@ -45,10 +45,10 @@ std::string shown(const detail::pull_message& m) {
     return object({{"tries", show(m.tries)}, {"ranges", show_ranges(m.ranges)}});
 }
 std::string shown(const detail::items_message& m) {
-    return object(
-        {{"items", each_of(m.items, [](const detail::item& i) {
-              return listed({show(i.key.origin), show(i.key.sequence), show_bytes(i.bytes)});
-          })}});
+    return object({{"items", each_of(m.items, [](const detail::item& i) {
+                        return listed(
+                            {show(i.key.origin), show(i.key.sequence), show_bytes(i.bytes)});
+                    })}});
 }
 template <detail::kind Of>
 std::string shown(const detail::session_message<Of>& m) {
@@ -90,10 +90,10 @@ std::string shown(const detail::context_message& m) {
     return object({{"field", show(m.field)}, {"root", show(m.root)}, {"part", show_bytes(m.part)}});
 }
 std::string shown(const detail::fields_message& m) {
-    return object(
-        {{"salt", show(m.salt)}, {"fields", each_of(m.fields, [](const auto& f) {
-                                      return listed({show(f.id), show(f.root), show(f.context)});
-                                  })}});
+    return object({{"salt", show(m.salt)}, {"fields", each_of(m.fields, [](const auto& f) {
+                                                return listed(
+                                                    {show(f.id), show(f.root), show(f.context)});
+                                            })}});
 }
 std::string shown(const detail::offer_message& m) {
     return object({{"digest", show(m.digest)}, {"length", show(m.length)}});

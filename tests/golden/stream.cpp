@@ -190,9 +190,8 @@ struct show_type<stream::member_time> {
 template <>
 struct show_type<stream::detail::offset_ranges> {
     static std::string of(const stream::detail::offset_ranges& o) {
-        return each_of(o.ranges(), [](const auto& each) {
-            return listed({show(each.begin), show(each.end)});
-        });
+        return each_of(o.ranges(),
+                       [](const auto& each) { return listed({show(each.begin), show(each.end)}); });
     }
 };
 

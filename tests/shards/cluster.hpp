@@ -88,7 +88,7 @@ public:
         return rest;
     }
     /// Sums over the latest process of each member.
-    std::uint64_t sum(std::uint64_t shards::counters::*counter) {
+    std::uint64_t sum(std::uint64_t shards::counters::* counter) {
         std::uint64_t all = 0;
         for (std::size_t i = 0; i < size(); ++i) all += (*this)[i].status().counters.*counter;
         return all;

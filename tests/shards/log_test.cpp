@@ -152,7 +152,8 @@ TEST_CASE("a flipped bit anywhere in a log is reported, and claims no dot and no
     history past;
     for (std::uint64_t segment = 1; segment <= 3; ++segment) {
         bytes& all = bytes_of(past.files, segment);
-        for (std::size_t bit = 0; bit<8 * all.size(); bit += joinery_test::divisor()> 1 ? 7 : 1) {
+        for (std::size_t bit = 0; bit < 8 * all.size();
+             bit += joinery_test::divisor() > 1 ? 7 : 1) {
             CAPTURE(segment);
             CAPTURE(bit);
             all[bit / 8] ^= static_cast<std::byte>(1U << bit % 8);

@@ -82,9 +82,8 @@ TEST_CASE("an older program declines unknown commands and values, and loses none
             [&](auto done) { all[0].older().write("bert", increment{}, {1s}, done); }));
     };
     const auto visit_via_newer = [&](std::size_t copies) {
-        return all.await<write_result>([&](auto done) {
-            all[1].newer().write("anna", visit{}, {1s, copies}, done);
-        });
+        return all.await<write_result>(
+            [&](auto done) { all[1].newer().write("anna", visit{}, {1s, copies}, done); });
     };
     CHECK(increment_via_older() == "done");
     CHECK(ending(all.await<shards::read_result<account>>(

@@ -297,9 +297,7 @@ private:
             {one_of({0U, 2U, 8U}), false, [](self s, who) { s.cut(); }},
             {one_of({0U, 4U}), true, [](self s, who i) { s.all_.net.pause(i, s.up_to(2s)); }},
             {one_of({0U, 10U}), false,
-             [](self s, who i) {
-                 s.all_.disks[i]->latency = s.one_of<duration>({1ms, 90ms, 1s});
-             }},
+             [](self s, who i) { s.all_.disks[i]->latency = s.one_of<duration>({1ms, 90ms, 1s}); }},
             {one_of({0U, 0U, 8U}), false,
              [](self s, who i) { s.all_.disks[i]->is_full = s.chance_.chance(1, 3); }},
             {one_of({0U, 10U, 40U}) * wild, true, [](self s, who i) { s.change_table(i); }},

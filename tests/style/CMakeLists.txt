@@ -45,14 +45,14 @@ else()
 endif()
 
 # Only this version: others lay out some lines differently.
-find_program(JOINERY_CLANG_FORMAT clang-format-16)
+find_program(JOINERY_CLANG_FORMAT clang-format-22)
 mark_as_advanced(JOINERY_CLANG_FORMAT)
 if(JOINERY_CLANG_FORMAT)
   add_test(NAME style.format COMMAND "${CMAKE_COMMAND}" "-DSOURCE=${PROJECT_SOURCE_DIR}"
     "-DCLANG_FORMAT=${JOINERY_CLANG_FORMAT}" -P "${CMAKE_CURRENT_SOURCE_DIR}/format.cmake")
   set_tests_properties(style.format PROPERTIES LABELS style)
 else()
-  joinery_skip(style.format "it needs clang-format-16")
+  joinery_skip(style.format "it needs clang-format-22")
 endif()
 
 # For files that are not in older_files.txt; the stage `headers` of scripts/test runs it.

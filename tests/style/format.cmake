@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 cmake_minimum_required(VERSION 3.25)
-# Every source is as clang-format 16 lays it out. One call takes them all: its start costs more than
+# Every source is as clang-format 22 lays it out. One call takes them all: its start costs more than
 # a file does.
 file(GLOB_RECURSE sources RELATIVE "${SOURCE}"
   "${SOURCE}/include/*.[hi]pp" "${SOURCE}/tests/*.[ch]pp" "${SOURCE}/examples/*.[ch]pp"
@@ -13,5 +13,5 @@ if(NOT result EQUAL 0)
   list(TRANSFORM places REPLACE ":.*" "")
   list(REMOVE_DUPLICATES places)
   list(JOIN places " " wrong)
-  message(FATAL_ERROR "Laid out differently; run: clang-format-16 -i ${wrong}\n${findings}")
+  message(FATAL_ERROR "Laid out differently; run: clang-format-22 -i ${wrong}\n${findings}")
 endif()

@@ -129,7 +129,7 @@ public:
         return most;
     }
     // The sum over all workers that there ever were.
-    std::uint64_t total(std::uint64_t worker_view::*count) const {
+    std::uint64_t total(std::uint64_t worker_view::* count) const {
         std::uint64_t sum = dead_.*count;
         for (const worker_view& each : workers_) sum += each.*count;
         return sum;

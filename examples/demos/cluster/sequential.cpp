@@ -129,8 +129,8 @@ void count_file(totals& sum, const std::string& path, std::uint64_t& time) {
 bool list_directory(file_list& files, const std::string& name, const std::string& path);
 
 void list_entry(file_list& files, const std::string& name, const std::string& path) {
-    struct stat itself {};
-    struct stat target {};
+    struct stat itself{};
+    struct stat target{};
     const bool exists = ::lstat(path.c_str(), &itself) == 0;
     if (exists && S_ISDIR(itself.st_mode)) {
         // One that cannot be listed stays in the list, and cannot be read as a file either.
@@ -213,7 +213,7 @@ int main(int argc, char** argv) {
     }
     file_list files;
     for (int i = 3; i < argc; ++i) {
-        struct stat itself {};
+        struct stat itself{};
         if (::stat(argv[i], &itself) == 0 && S_ISREG(itself.st_mode)) {
             files[std::to_string(i - 3)] = argv[i];
         } else if (!list_directory(files, std::to_string(i - 3), argv[i])) {

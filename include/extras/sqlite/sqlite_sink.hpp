@@ -176,8 +176,7 @@ private:
     private:
         struct hooks {
             explicit hooks(sqlite3* its) : of(its) {
-                ::sqlite3_commit_hook(
-                    of, [](void*) { return 1; }, nullptr);
+                ::sqlite3_commit_hook(of, [](void*) { return 1; }, nullptr);
                 const auto note = [](void* to) { *static_cast<bool*>(to) = true; };
                 ::sqlite3_rollback_hook(of, note, &rolled_back);
             }

@@ -132,10 +132,11 @@ public:
             send_digests(state);
     }
     time_point next_deadline() const {
-        return peers.members.self.clock.outside((std::min)(
-            {next_interval_, updates_due_, leave_deadline(), dissemination.next_deadline(),
-             peers.blobs.next_deadline(), repair.next_deadline(), receiver.next_deadline(),
-             sweeps.next_deadline(), peers.payload.next_deadline(), peers.members.deadline()}));
+        return peers.members.self.clock.outside(
+            (std::min)({next_interval_, updates_due_, leave_deadline(),
+                        dissemination.next_deadline(), peers.blobs.next_deadline(),
+                        repair.next_deadline(), receiver.next_deadline(), sweeps.next_deadline(),
+                        peers.payload.next_deadline(), peers.members.deadline()}));
     }
     /// The state is another one now.
     void forget_state() {

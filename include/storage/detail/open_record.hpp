@@ -33,7 +33,7 @@ public:
     /// Whether opening the path again would give this file; updates `size` if so. Writes and syncs
     /// of a deleted file succeed, although no restart would find them.
     bool revalidate() {
-        struct stat now {};
+        struct stat now{};
         if (!has_status_ || ::lstat(path.c_str(), &now) != 0) return false;
         size = static_cast<std::uint64_t>(now.st_size);
         return now.st_dev == status_.st_dev && now.st_ino == status_.st_ino &&
@@ -47,7 +47,7 @@ public:
     std::uint64_t born;
 
 private:
-    struct stat status_ {};
+    struct stat status_{};
     bool has_status_;
 };
 

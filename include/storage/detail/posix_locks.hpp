@@ -41,7 +41,7 @@ public:
                                ? ::open((folder / ".lock").c_str(), O_RDWR | O_CREAT | usual, 0600)
                                : ::open((folder / ".").c_str(), O_RDONLY | usual);
         if (handle < 0) return -errno;
-        struct stat locked {};
+        struct stat locked{};
         if (::fstat(handle, &locked) != 0) return refuse(handle);
         const std::lock_guard one_at_a_time(guard_);
         if (format == lock_format::folder) {

@@ -108,8 +108,7 @@ void check_changes(const Change&... changes) {
             }
         };
         (check(changes), ...);
-        check_change(
-            "a merge", before, [&](S& s) { s.merge(other); }, false);
+        check_change("a merge", before, [&](S& s) { s.merge(other); }, false);
     }
 }
 

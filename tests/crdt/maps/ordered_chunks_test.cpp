@@ -195,10 +195,7 @@ TEST_CASE("keys are found in batches, also where all fingerprints collide") {
                 look_for(all, model, entry.first);
                 if (round % 4 == 0 || model.contains(entry.first)) return;
                 with_little_memory(
-                    0,
-                    [&](int) {
-                        all.insert(all.lower_bound(entry.first), {entry.first, round});
-                    },
+                    0, [&](int) { all.insert(all.lower_bound(entry.first), {entry.first, round}); },
                     [&](int) { REQUIRE(all.size() == model.size()); });
                 model.emplace(entry.first, round);
             });
@@ -397,10 +394,7 @@ TEST_CASE("an insert without memory changes nothing, an erase needs none") {
         for (std::uint64_t key = 1; key < 2 * n + 2; key += 2) {
             const heavy value{key};
             with_little_memory(
-                before,
-                [&](map& m) {
-                    m.insert(m.lower_bound(key), {key, value});
-                },
+                before, [&](map& m) { m.insert(m.lower_bound(key), {key, value}); },
                 [&](const map& m) { CHECK(m == before); });
         }
         map less = before;

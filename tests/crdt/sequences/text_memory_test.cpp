@@ -80,8 +80,7 @@ TEST_CASE("a text that runs out of memory is as it was, or changed") {
         if (size == 0) continue;
         check("a backspace", [&](crdt::text& s) { return s.erase(b, size / 2, 1); });
         check("an erasure", [&](crdt::text& s) { return s.erase(b, size / 4, size / 2); });
-        check_change(
-            "a merge", before, [&](crdt::text& s) { s.merge(other); }, false);
+        check_change("a merge", before, [&](crdt::text& s) { s.merge(other); }, false);
     }
 }
 
@@ -121,8 +120,7 @@ TEST_CASE("a map of texts that runs out of memory is as it was, or sound") {
     write(before, "one", "some words");
     write(before, "two", "and others");
     for (const char* key : {"one", "three"})
-        check_change(
-            "words", before, [&](map& m) { return write(m, key, "more words"); }, false);
+        check_change("words", before, [&](map& m) { return write(m, key, "more words"); }, false);
 }
 
 } // namespace text_memory_test

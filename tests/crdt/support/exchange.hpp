@@ -245,9 +245,8 @@ private:
 
     static version_map versions(const S& s) {
         version_map all;
-        crdt::for_each_entry(s, [&](crdt::entry_id id, const wire::digest& v) {
-            all[id] = {v.hi, v.lo};
-        });
+        crdt::for_each_entry(
+            s, [&](crdt::entry_id id, const wire::digest& v) { all[id] = {v.hi, v.lo}; });
         return all;
     }
 

@@ -77,8 +77,7 @@ struct job {
 struct worker {
     /// No transaction times out, so only fencing ends that of a frozen owner.
     explicit worker(const job& of, std::size_t connections = 2, bool shares = true)
-        : worker(
-              of, [&] { return open_sink(of.name); }, connections, shares) {}
+        : worker(of, [&] { return open_sink(of.name); }, connections, shares) {}
     template <std::invocable Open>
     worker(const job& of, Open open, std::size_t connections = 2, bool shares = true)
         : output(host, state, open,

@@ -291,10 +291,8 @@ TEST_CASE("anomalies occur exactly where the isolation level allows") {
             const auto body = [&](postgres_transaction& in) {
                 const std::string seen = first(in, read);
                 if (runs++ == before)
-                    REQUIRE(other
-                                .transaction(
-                                    level, [&](auto& its) { its.query(between); }, 60s)
-                                .ok());
+                    REQUIRE(
+                        other.transaction(level, [&](auto& its) { its.query(between); }, 60s).ok());
                 then(in, seen);
             };
             REQUIRE(one.transaction(level, body, 60s).ok());
@@ -411,9 +409,8 @@ TEST_CASE("a client that vanishes while it sends keeps no lock") {
         };
         CHECK(!gone.transaction(isolation::read_committed, freeze, 300ms).ok());
     }
-    CHECK(coordination_test::wait_for([&] {
-        return postgres(where).apply({{"manifest", "new"}}, 500ms).ok();
-    }));
+    CHECK(coordination_test::wait_for(
+        [&] { return postgres(where).apply({{"manifest", "new"}}, 500ms).ok(); }));
     CHECK(!postgres(where).get("part").value);
 }
 
@@ -451,8 +448,7 @@ TEST_CASE("a transaction leaves a connection that has become read-only") {
     if (!extras_test::has_postgres()) return;
     postgres db(shared().where());
     const auto run = [&](const char* text) {
-        return db.transaction(
-            isolation::read_committed, [&](auto& in) { in.query(text); }, 60s);
+        return db.transaction(isolation::read_committed, [&](auto& in) { in.query(text); }, 60s);
     };
     REQUIRE(run("SET default_transaction_read_only = on").ok());
     CHECK_THROWS_AS(run("CREATE TABLE followed ()"), extras::postgres_error);

@@ -291,7 +291,7 @@ TEST_CASE("a pointer to read_everywhere takes three arguments") {
     using handler = std::function<void(const stream::message&)>;
     using base = extras::consumer_base<>;
     const auto deduced = &base::read_everywhere<unreliable_topic>;
-    void (base::*const typed)(std::string, unreliable_topic&, handler) = &base::read_everywhere;
+    void (base::* const typed)(std::string, unreliable_topic&, handler) = &base::read_everywhere;
     CHECK(deduced == typed);
 
     unreliable_topic rules{{"a", "b"}};

@@ -133,10 +133,7 @@ TEST_CASE_FIXTURE(consumer_job, "a restore that is given up acquires no further 
     extras::host machine = host();
     stream::keyed_state state;
     extras::threaded_outbox<std::string> output(
-        machine, state,
-        [&] {
-            return slow_sink{{sink}, acquired};
-        },
+        machine, state, [&] { return slow_sink{{sink}, acquired}; },
         [](lines&, const std::string&) {}, {.connections = 1});
     keyed_support::journal_keeper journals;
     const auto restore = [&] {

@@ -180,7 +180,7 @@ struct overloaded {
     }
 
     std::vector<std::uint64_t> counts;
-    std::uint64_t gossip::statistics::*counter = &gossip::statistics::tree_overloads;
+    std::uint64_t gossip::statistics::* counter = &gossip::statistics::tree_overloads;
     std::size_t calls = 0;
 };
 

@@ -161,9 +161,8 @@ TEST_CASE("s3: there is no default host, and options stay out of headers") {
     CHECK(throws(cause::denied, "the options", [&] { get(db, "a"); }));
     CHECK(throws(cause::unsupported, "time to live",
                  [&] { db.apply({{.key = "a", .ttl = ample}}); }));
-    CHECK(throws(cause::unsupported, "fences", [&] {
-        db.apply({{.key = "a", .fence = {{"f", 1}}}});
-    }));
+    CHECK(throws(cause::unsupported, "fences",
+                 [&] { db.apply({{.key = "a", .fence = {{"f", 1}}}}); }));
     CHECK(server.requests().empty());
 }
 

@@ -330,7 +330,7 @@ public:
         if (what < 5) return write(at);
         deliver(at);
     }
-    std::uint64_t sum_of(std::uint64_t extras::cache_statistics::*counter) const {
+    std::uint64_t sum_of(std::uint64_t extras::cache_statistics::* counter) const {
         std::uint64_t sum = 0;
         for (const member& each : members_) sum += each.cache.statistics().*counter;
         return sum;

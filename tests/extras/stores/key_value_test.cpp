@@ -75,7 +75,7 @@ struct planted : storage::key_value {
 
 /// What the suite says of a store in which `bug` has replaced `place`.
 template <class Place, class Bug>
-std::string verdict(Place planted::*place, Bug bug) {
+std::string verdict(Place planted::* place, Bug bug) {
     auto store = std::make_shared<planted>();
     if constexpr (std::is_invocable_v<Bug, memory_store&, const writes&>)
         (*store).*place = [&](const writes& all) { return bug(store->real, all); };

@@ -21,9 +21,8 @@ inline void check_slow_values(joinery::storage::key_value& db, slow_proxy& link)
     using namespace std::chrono_literals;
     const std::string value(2 * slow_rate, 'v');
     REQUIRE(eventually([&] { return db.put("small", "value").ok(); }));
-    CHECK(link.is_filled_by("put", value.size(), [&] {
-        return db.apply({{"large", value}}, 1s).ok();
-    }));
+    CHECK(link.is_filled_by("put", value.size(),
+                            [&] { return db.apply({{"large", value}}, 1s).ok(); }));
     CHECK(link.is_filled_by("get", value.size(),
                             [&] { return db.get("large", {.timeout = 1s}).value == value; }));
     link.stall_after(100'000);

@@ -453,8 +453,7 @@ TEST_CASE("a call that cannot be logged does not reach the store") {
     memory_store memory, book;
     extras::audit_log log(book);
     extras::guarded db(memory, "anna", anybody, std::ref(log));
-    extras::guarded nobody(
-        memory, "ben", [](auto...) { return false; }, std::ref(log));
+    extras::guarded nobody(memory, "ben", [](auto...) { return false; }, std::ref(log));
     book.inject(memory_store::fault::unavailable, 5);
     CHECK(db.put("key", "").outcome == outcome::unavailable);
     CHECK(db.get("key").reason.starts_with("not recorded: "));

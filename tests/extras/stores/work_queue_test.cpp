@@ -201,9 +201,8 @@ TEST_CASE("delays, extensions and visibility timeouts end neither early nor neve
             CHECK(clock::now() - began >= 98ms);
             CHECK(bodies(got) == texts{"soon"});
         };
-        comes_after_100ms([&] {
-            done(jobs->push({{"late", 2min}, {"late", 2min}, {"soon", 100ms}}));
-        });
+        comes_after_100ms(
+            [&] { done(jobs->push({{"late", 2min}, {"late", 2min}, {"soon", 100ms}})); });
         CHECK(counts(*jobs) == tally{0, 2, 1, 0});
         comes_after_100ms([&] { done(jobs->nack(got, 100ms)); });
         comes_after_100ms([&] { done(jobs->extend(got, 100ms)); });

@@ -445,9 +445,8 @@ TEST_CASE("every type of crdt/ is explained in its own terms") {
           R"(: "a", by anna, stamp 5, dot :1;)");
     CHECK(explained<version_vector>([](auto& x, auto id) { x = version_vector::of(id, 4); }) ==
           ": 4, by anna;");
-    CHECK(explained<causal_context>([](auto& x, auto id) {
-              x.add(dot{id, 4});
-          }) == R"(: {"replica":"","first":4,"last":4};)");
+    CHECK(explained<causal_context>([](auto& x, auto id) { x.add(dot{id, 4}); }) ==
+          R"(: {"replica":"","first":4,"last":4};)");
     CHECK(detail::in_terms(anchor()).starts_with(R"({"side":)"));
     CHECK(detail::in_terms(lease()).starts_with(R"({"incarnation":)"));
 }

@@ -180,9 +180,8 @@ TEST_CASE("repair cancels dots of an entry above max_blob once the rest has arri
     pair both({.max_blob = 2000, .dissemination = false}, factor);
     constexpr std::int64_t much = std::int64_t{1} << 50U;
     const auto hit = [&](std::int64_t amount) {
-        both.update([&](routes& all, auto me) {
-            return routes{{}, {}, all.hits.increment(me, amount)};
-        });
+        both.update(
+            [&](routes& all, auto me) { return routes{{}, {}, all.hits.increment(me, amount)}; });
     };
     for (int each = 0; each < 2; ++each) hit(much);
     both.converge();

@@ -48,7 +48,7 @@ tweak in_zones(std::size_t zones) {
 }
 
 template <class Network>
-std::uint64_t total(const Network& net, statistics::count statistics::*counter) {
+std::uint64_t total(const Network& net, statistics::count statistics::* counter) {
     std::uint64_t sum = 0;
     for (std::size_t node = 0; node < net.size(); ++node)
         sum += net.engine(node).statistics().*counter;

@@ -80,8 +80,7 @@ TEST_CASE("an index that follows each change is the one that would be built, at 
                 return change(state, self, step / 20, random);
             };
             std::exception_ptr thrown;
-            const auto made = one.update(
-                self, false, mutate, [](rooms&, rooms&) {}, thrown);
+            const auto made = one.update(self, false, mutate, [](rooms&, rooms&) {}, thrown);
             REQUIRE(!made.completed);
             delta = made.delta;
             removals += crdt::removes(delta) ? 1U : 0U;

@@ -35,7 +35,7 @@ struct trio {
     bool all_have(unsigned n) const {
         return net.engine(1).state().value() == n && net.engine(2).state().value() == n;
     }
-    std::uint64_t sum(std::uint64_t gossip::statistics::*of) const {
+    std::uint64_t sum(std::uint64_t gossip::statistics::* of) const {
         return net.engine(0).statistics().*of + net.engine(1).statistics().*of +
                net.engine(2).statistics().*of;
     }

@@ -133,9 +133,8 @@ TEST_CASE("elements with a new member are taken whole or not at all (rule V4)") 
     net.run_for(5s);
     const auto idle = net.at_rest();
     for (const std::string number : {"1", "2", "3"}) {
-        net.first.update(&v2::shop::orders, [&](auto& s, auto self) {
-            return s.add(self, {number, "ring"});
-        });
+        net.first.update(&v2::shop::orders,
+                         [&](auto& s, auto self) { return s.add(self, {number, "ring"}); });
         visit(net.old);
         visit(net.second);
     }
@@ -233,9 +232,8 @@ TEST_CASE("a snapshot with values that a program cannot take is refused by name 
         return why.substr(0, why.find(" at byte"));
     };
     new_engine elements(config_of(0, 3), 1), types(config_of(0, 3), 1);
-    elements.update(&v2::shop::orders, [](auto& s, auto self) {
-        return s.add(self, {"1", "ring"});
-    });
+    elements.update(&v2::shop::orders,
+                    [](auto& s, auto self) { return s.add(self, {"1", "ring"}); });
     CHECK(refused(elements) == "orders: values that this version of the program does not know");
     types.update(&v2::shop::record, [](auto& s, auto self) { return s.assign(self, -3); });
     CHECK(refused(types) == "record: has another type in this version of the program");

@@ -101,8 +101,7 @@ everything step(everything& s, crdt::replica_id self, rng& random) {
 template <class F>
 void update(indexed_state<everything>& local, crdt::replica_id self, F f) {
     std::exception_ptr thrown;
-    local.update(
-        self, false, f, [](everything&, everything&) {}, thrown);
+    local.update(self, false, f, [](everything&, everything&) {}, thrown);
     REQUIRE(!thrown);
 }
 

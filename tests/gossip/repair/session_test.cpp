@@ -35,7 +35,7 @@ naming_engine holding(std::size_t node, std::size_t nodes, const names& state,
 }
 
 template <class Network>
-std::uint64_t sum(const Network& net, std::uint64_t gossip::statistics::*counter) {
+std::uint64_t sum(const Network& net, std::uint64_t gossip::statistics::* counter) {
     std::uint64_t all = 0;
     for (std::size_t node = 0; node < net.size(); ++node)
         all += net.engine(node).statistics().*counter;

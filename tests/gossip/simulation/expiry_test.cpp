@@ -95,7 +95,7 @@ public:
         for (; most > 0ms && !agrees(); most -= 50ms) pass(50ms);
         return agrees();
     }
-    std::uint64_t sum(std::uint64_t gossip::statistics::*counter) {
+    std::uint64_t sum(std::uint64_t gossip::statistics::* counter) {
         std::uint64_t all = 0;
         for (std::size_t i = 0; i < size; ++i) all += net.engine(i).statistics().*counter;
         return all;

@@ -86,7 +86,7 @@ void for_seeds(F&& f, std::uint64_t count = 20) {
 
 constexpr auto first = gossip::time_point{} + 1h;
 
-std::uint64_t sum(const network& net, std::uint64_t gossip::statistics::*counter) {
+std::uint64_t sum(const network& net, std::uint64_t gossip::statistics::* counter) {
     std::uint64_t all = 0;
     for (std::size_t node = 0; node < net.size(); ++node)
         all += net.engine(node).statistics().*counter;

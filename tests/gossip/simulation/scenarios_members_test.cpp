@@ -362,11 +362,8 @@ TEST_CASE("a cluster that was joined by mistake is refused without a trace") {
                 for (std::size_t other = 0; other < 3; ++other)
                     net.engine(node).admit(member_name(other), true);
         }
-        REQUIRE(net.run_until(
-            [&] {
-                return all_see(net, {0, 1, 2}) && all_see(net, {3, 4, 5});
-            },
-            30s));
+        REQUIRE(
+            net.run_until([&] { return all_see(net, {0, 1, 2}) && all_see(net, {3, 4, 5}); }, 30s));
         drop_events(net);
         auto wrong = member_config(6);
         wrong.seeds = {member_address(3), member_address(0)}; // knows both

@@ -89,7 +89,7 @@ public:
         return true;
     }
 
-    std::uint64_t sum(std::uint64_t gossip::statistics::*counter) {
+    std::uint64_t sum(std::uint64_t gossip::statistics::* counter) {
         std::uint64_t all = 0;
         for (const auto& each : engines_)
             all += std::visit([&](const auto& e) { return e.statistics().*counter; }, each);

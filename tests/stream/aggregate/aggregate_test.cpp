@@ -650,13 +650,10 @@ TEST_CASE("a value that does not fit its field is refused with the cause") {
     CHECK(refusal(1.0, 1, -1, 1) == "-1 is negative, which a count cannot be");
     CHECK(refusal(1.F, ~std::uint64_t{0}, true, 1) == "18446744073709551615 is out of range");
     CHECK(refusal(most, 1, 1, 1).starts_with("a double would round this number"));
-    CHECK_THROWS_WITH(one.process([](auto& out) {
-        add(out, {std::string(1U << 24U, 'k'), {}, 1, ""});
-    }),
-                      "a key has 16 MiB or more");
-    CHECK_THROWS_WITH(till(minutes).process([](auto& out) {
-        out.add("a", {1, 1});
-    }),
+    CHECK_THROWS_WITH(
+        one.process([](auto& out) { add(out, {std::string(1U << 24U, 'k'), {}, 1, ""}); }),
+        "a key has 16 MiB or more");
+    CHECK_THROWS_WITH(till(minutes).process([](auto& out) { out.add("a", {1, 1}); }),
                       "this job has windows, so it needs add(key, time, values)");
     CHECK_THROWS_AS(till({.size = 1min, .slide = 7s}), std::invalid_argument);
     CHECK(one.state.rows() == 0);
@@ -795,9 +792,7 @@ TEST_CASE("integers and pairs are keys, in their own order") {
 
     partition<site_and_status, sales> one;
     one.process([](auto& out) { out.add({std::string_view("b"), 404}, {1, 2}); });
-    CHECK_THROWS_WITH(one.process([](auto& out) {
-        out.add({"b", -1}, {1, 2});
-    }),
+    CHECK_THROWS_WITH(one.process([](auto& out) { out.add({"b", -1}, {1, 2}); }),
                       "-1 is out of range");
     CHECK(one.totals().at(0).first == site_and_status("b", 404));
 }

@@ -273,9 +273,8 @@ TEST_CASE("complete input beyond max_open_bytes ends in windows of processing ti
     log_job job;
     job.options.cut_every = 1;
     job.options.max_open_bytes = 1;
-    job.job = {{.size = 10ms}, [](const stream::message&, auto& out) {
-                   out.add(0, out.clock(), {1, 1, 1, 1});
-               }};
+    job.job = {{.size = 10ms},
+               [](const stream::message&, auto& out) { out.add(0, out.clock(), {1, 1, 1, 1}); }};
     job.write(0, 0, 2000);
     job.all.input[0].has_ended = true;
     job.start();

@@ -185,9 +185,8 @@ private:
     template <class K, class S>
     static void read_store(brief_reader& in, const crdt::dot& only, crdt::dot_map<K, S>& map) {
         in.expect(1);
-        auto& entry = map.stores_.start([&] {
-            return crdt::detail::map_entry<K, S>{read_item<K>(in), S{}};
-        });
+        auto& entry =
+            map.stores_.start([&] { return crdt::detail::map_entry<K, S>{read_item<K>(in), S{}}; });
         in.expect(0);
         read_store(in, only, entry.second);
         map.index_.append({only, &entry});

@@ -80,9 +80,7 @@ struct brief_form<crdt::g_map<K, L>> {
         in.expect(1);
         if (!in.ok()) return;
         L& value =
-            map.values_.start([&] {
-                           return typename type::key_and_value{get_scalar<K>(in), L{}};
-                       })
+            map.values_.start([&] { return typename type::key_and_value{get_scalar<K>(in), L{}}; })
                 .second;
         if constexpr (!native<L>) in.require(brief_form<L>::is_new(value)); // it has initialisers
         if (in.ok()) brief_form<L>::read(in, value);

@@ -103,9 +103,8 @@ private:
     template <class K, class S>
     static void load_one(wire::reader& r, dot_map<K, S>& map, const dot& d,
                          typename dot_map<K, S>::columns& columns) {
-        auto& entry = map.stores_.start([&] {
-            return map_entry<K, S>{std::move(columns.keys[0]), S{}};
-        });
+        auto& entry =
+            map.stores_.start([&] { return map_entry<K, S>{std::move(columns.keys[0]), S{}}; });
         try {
             load(r, entry.second, {&d, 1}, columns.below);
         } catch (...) {

@@ -126,7 +126,7 @@ private:
     columns copied(std::size_t room) const {
         if (room > UINT32_MAX || room > PTRDIFF_MAX / slot_bytes)
             throw std::length_error("a column is too long");
-        void* const block = ::operator new(room* slot_bytes);
+        void* const block = ::operator new(room * slot_bytes);
         void* const behind_keys = static_cast<Key*>(block) + room;
         const columns made{static_cast<Key*>(block), static_cast<Count*>(behind_keys)};
         copy_plain(keys(), size_, made.keys);

@@ -40,7 +40,7 @@ public:
         return sum;
     }
     /// The last part that begins below `offset`, or the first one; `offset` is then what is left.
-    std::size_t find(std::size_t sequence_size::*unit, std::size_t& offset) const {
+    std::size_t find(std::size_t sequence_size::* unit, std::size_t& offset) const {
         std::size_t part = 0;
         for (auto step = std::bit_floor(sums_.size()); step != 0; step /= 2) {
             if (part + step > sums_.size() || sums_[part + step - 1].*unit >= offset) continue;
@@ -106,7 +106,7 @@ public:
         return {at, all_[at]->gap_behind(elements)};
     }
     /// The leaf where a unit lies, and which unit it is there.
-    std::pair<const leaf*, std::size_t> leaf_of(std::size_t sequence_size::*unit,
+    std::pair<const leaf*, std::size_t> leaf_of(std::size_t sequence_size::* unit,
                                                 std::size_t offset, sequence_size& before) const {
         const auto at = sums_.find(unit, offset);
         before = sums_.before(at);

@@ -28,11 +28,11 @@ struct code_points {
 namespace detail {
 
 template <class Unit>
-inline constexpr std::size_t sequence_size::*size_in = &sequence_size::count;
+inline constexpr std::size_t sequence_size::* size_in = &sequence_size::count;
 template <>
-inline constexpr std::size_t sequence_size::*size_in<utf16> = &sequence_size::wide;
+inline constexpr std::size_t sequence_size::* size_in<utf16> = &sequence_size::wide;
 template <>
-inline constexpr std::size_t sequence_size::*size_in<bytes> = &sequence_size::units;
+inline constexpr std::size_t sequence_size::* size_in<bytes> = &sequence_size::units;
 
 } // namespace detail
 
@@ -126,8 +126,8 @@ public:
 private:
     const auto& content() const { return static_cast<const Self&>(*this).content(); }
 
-    std::size_t converted(std::size_t at, std::size_t sequence_size::*from,
-                          std::size_t sequence_size::*to) const {
+    std::size_t converted(std::size_t at, std::size_t sequence_size::* from,
+                          std::size_t sequence_size::* to) const {
         if (at > content().measure().*from) throw out_of_range();
         if (at == 0 || from == to) return at;
         return content().with_body([&](const auto& body) {

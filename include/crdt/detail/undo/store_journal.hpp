@@ -28,9 +28,8 @@ void with_shown_view(const Store& live, const dot& d, const typename Store::view
         const auto shown = node->place->at_top();
         f(view{v.key, {&shown}});
     } else if constexpr (is_dot_map<Store>) {
-        with_shown_view(*live.below(*v.key), d, v.below, [&](const auto& below) {
-            f(view{v.key, below});
-        });
+        with_shown_view(*live.below(*v.key), d, v.below,
+                        [&](const auto& below) { f(view{v.key, below}); });
     } else {
         f(v);
     }

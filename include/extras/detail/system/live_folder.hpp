@@ -84,8 +84,7 @@ private:
             return size != before;
         }
         bool has_its_name() const {
-            struct stat opened {
-            }, named{};
+            struct stat opened{}, named{};
             if (!file) return handle != -ENOENT;
             return ::fstat(handle, &opened) == 0 && ::lstat(path.c_str(), &named) == 0 &&
                    opened.st_dev == named.st_dev && opened.st_ino == named.st_ino;

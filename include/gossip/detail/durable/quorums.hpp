@@ -72,8 +72,7 @@ public:
     }
     /// Counts who has the updates. `is_turn` once an interval.
     void settle(peer_table& peers, bool is_turn) {
-        another.settle(
-            1, [](const std::string&) { return true; }, is_turn);
+        another.settle(1, [](const std::string&) { return true; }, is_turn);
         const auto counts = [&](const std::string& holder) {
             return expected_ != 0 || members.contains(holder);
         };

@@ -63,8 +63,8 @@ public:
         if (self.now() >= next_probe_) begin_period(self);
     }
     time_point deadline() const {
-        return (std::min)(
-            {next_probe_, next_burial_, asking_.next_deadline(), partition_.deadline()});
+        return (
+            std::min)({next_probe_, next_burial_, asking_.next_deadline(), partition_.deadline()});
     }
 
     void ask(const member& m, time_point at) { asking_.begin(m.number, at); }

@@ -100,8 +100,7 @@ private:
     enum class failure : std::uint8_t { none, unreported, reported };
 
     static void for_each(auto& self, auto f) {
-        keepers<State>::for_each(
-            self.keepers_, [](auto& state) -> auto& { return state; }, f);
+        keepers<State>::for_each(self.keepers_, [](auto& state) -> auto& { return state; }, f);
     }
     /// Returns false if f has thrown for any field. Its keeper continues at the next call.
     bool try_each(auto& core, auto f) noexcept {

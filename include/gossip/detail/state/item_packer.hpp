@@ -93,9 +93,7 @@ private:
         } else {
             const State cancelled = detail::cancellations(open_);
             from.for_each_part(crdt::difference(open_, cancelled), limits_.datagram,
-                               [&](bytes_view part) {
-                                   push({part.begin(), part.end()});
-                               });
+                               [&](bytes_view part) { push({part.begin(), part.end()}); });
             if (!(cancelled == State{})) push({});
         }
         forget_open();

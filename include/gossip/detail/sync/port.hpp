@@ -111,8 +111,9 @@ public:
 private:
     std::size_t message_memory() const {
         const sync_options defaults;
-        const std::size_t raised = wire::as_size((std::max)(
-            sizes().max_message / defaults.max_message, sizes().max_entry / defaults.max_entry));
+        const std::size_t raised =
+            wire::as_size((std::max)(sizes().max_message / defaults.max_message,
+                                     sizes().max_entry / defaults.max_entry));
         const std::size_t factor = std::max<std::size_t>(raised, 1);
         return (std::min)(options().limits.max_memory, SIZE_MAX / factor) * factor;
     }

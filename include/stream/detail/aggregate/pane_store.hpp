@@ -336,8 +336,7 @@ private:
         if (change.before == nullptr)
             table = std::move(change.new_rows);
         else
-            change.new_rows.for_each_group(
-                hash, [](std::uint32_t) { return true; }, append);
+            change.new_rows.for_each_group(hash, [](std::uint32_t) { return true; }, append);
         review_keys(hash, into, table.size() - std::exchange(into.saved, table.size()));
     }
 

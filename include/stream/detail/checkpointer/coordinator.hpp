@@ -80,8 +80,8 @@ public:
     time_point next_deadline() const {
         const time_point soonest = (std::min)(next_pulse_, peers.next_deadline());
         if (final_event) return soonest;
-        return (std::min)(
-            {soonest, link.next_deadline(), as_leader ? as_leader->next_deadline() : never});
+        return (std::min)({soonest, link.next_deadline(),
+                           as_leader ? as_leader->next_deadline() : never});
     }
 
     /// The processor has confirmed a restore or failed in it, so it does not hang.

@@ -29,8 +29,8 @@ public:
 
     /// A commit lowers the timeout by an eighth, but not below twice the time that it has taken.
     std::uint64_t timeout_after_commit_ms() const {
-        const duration timeout = (std::max)(
-            {context_.least_timeout(), 2 * elapsed(), link_.current().timeout() * 7 / 8});
+        const duration timeout = (std::max)({context_.least_timeout(), 2 * elapsed(),
+                                             link_.current().timeout() * 7 / 8});
         return (std::min)(ms_of(timeout), max_wait_ms);
     }
     std::uint64_t timeout_after_expiry_ms() const {

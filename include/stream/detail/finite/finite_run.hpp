@@ -181,8 +181,8 @@ public:
             each.emitted = each.polled;
             if (!store.archive().is_enabled() && each.polled > shared.state().put(which))
                 shared.assign(&progress::put_out, which, each.polled);
-            const std::uint64_t from = (std::max)(
-                {each.polled, shared.state().put(which), savepoints.start_of(shared, p).at.offset});
+            const std::uint64_t from = (std::max)({each.polled, shared.state().put(which),
+                                                   savepoints.start_of(shared, p).at.offset});
             for (const job_checkpoint* next :
                  store.index().between(which, from, shared.state().stable(which))) {
                 if (!take(*next)) break;

@@ -75,7 +75,7 @@ public:
 
     /// Merges a value into an entry of one of the maps.
     template <class Map, class Key, class Value>
-    void assign(Map progress::*map, const Key& key, const Value& value) {
+    void assign(Map progress::* map, const Key& key, const Value& value) {
         engine().update(map, [&](auto& all, auto me) {
             return all.update(me, key, [&](auto& one, auto by) { return one.assign(by, value); });
         });
@@ -83,7 +83,7 @@ public:
     }
 
     /// Adds a text to one of the sets.
-    void add(crdt::g_set<std::string> progress::*set, const std::string& text) {
+    void add(crdt::g_set<std::string> progress::* set, const std::string& text) {
         engine().update(set, [&](auto& all, auto me) { return all.add(me, text); });
         is_dirty_ = true;
     }

@@ -170,8 +170,8 @@ inline world::run_list healthy_workers(world& w) {
 }
 
 /// The fault strikes a job that runs well, or one in which passing faults are still under way.
-inline void play_lasting(
-    world& w, const lasting_fault& fault, const std::function<void()>& adjust = [] {}) {
+inline void
+play_lasting(world& w, const lasting_fault& fault, const std::function<void()>& adjust = [] {}) {
     choose_lasting_settings(w, fault);
     adjust();
     w.start(w.one_in(16) ? 10 : 3 + w.below(3));

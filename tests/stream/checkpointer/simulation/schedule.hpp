@@ -128,8 +128,7 @@ inline void request_epochs(world& w) {
 }
 
 /// `adjust` may change the settings before any worker starts.
-inline void play(
-    world& w, const std::function<void()>& adjust = [] {}) {
+inline void play(world& w, const std::function<void()>& adjust = [] {}) {
     choose_settings(w);
     choose_slow_settings(w);
     adjust();

@@ -30,7 +30,7 @@ public:
     readable_file() = default;
     explicit readable_file(const std::string& path)
         : handle_(::open(path.c_str(), O_RDONLY | O_NONBLOCK | O_NOFOLLOW | O_CLOEXEC)) {
-        struct stat found {};
+        struct stat found{};
         if (handle_ < 0 || ::fstat(handle_, &found) != 0) {
             error_ = errno;
         } else if (!S_ISREG(found.st_mode)) {
@@ -61,7 +61,7 @@ public:
     file_stamp stamp() const { return stamp_; }
     /// To be asked after a read: a write sets the time before it changes the bytes.
     bool still_is(const file_stamp& known) const {
-        struct stat found {};
+        struct stat found{};
         return ::fstat(handle_, &found) == 0 && stamp_of(found) == known;
     }
     /// How many bytes, or -errno.

@@ -96,7 +96,7 @@ private:
         known_log* best = copy.id == 0 ? nullptr : &logs_.at(copy.id);
         if (best == nullptr || !covers(copy, *best) || !fits_among_copies(copy, *best))
             best = &best_for(copy);
-        for (const auto copies = best->copies; log_copy * other : copies)
+        for (const auto copies = best->copies; log_copy* other : copies)
             if (!are_copies(copy, *other, *best)) detach(*other);
         attach(copy, *best);
     }

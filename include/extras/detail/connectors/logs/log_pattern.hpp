@@ -119,7 +119,7 @@ private:
         });
     }
     void ignore(const path& file, log_listing& found) const {
-        struct stat is {};
+        struct stat is{};
         if (share_ == 0 && ::lstat(file.c_str(), &is) == 0)
             found.ignored.emplace_back(file.string(), readable_file::stamp_of(is));
     }
@@ -129,7 +129,7 @@ private:
     }
 
     static void add(const path& file, std::uint64_t name_hash, log_listing& found) {
-        struct stat is {};
+        struct stat is{};
         if (::lstat(file.c_str(), &is) != 0) {
             if (const int error = errno; error != ENOENT)
                 found.error =

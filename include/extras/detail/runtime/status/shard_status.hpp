@@ -174,7 +174,7 @@ std::string shard_metrics(std::string_view node, const Status& of) {
               [](const auto& each) { return seconds_text(whole_ms(each.lag.age)); });
 
     const auto zones = zones_of(of);
-    const auto by_zone = [&](const char* name, const char* help, std::uint64_t zone_sum::*value) {
+    const auto by_zone = [&](const char* name, const char* help, std::uint64_t zone_sum::* value) {
         out.family(name, "gauge", help);
         for (const auto& [zone, sum] : zones)
             out.sample(label("zone", zone), std::to_string(sum.*value));
