@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 
 # The version stands in one place.
 set(version_header "${CMAKE_CURRENT_SOURCE_DIR}/include/joinery_version.hpp")
@@ -8,7 +8,7 @@ file(STRINGS "${version_header}" version REGEX "^#define JOINERY_VERSION_[A-Z]+ 
 list(TRANSFORM version REPLACE ".* " "")
 list(JOIN version "." version)
 project(joinery VERSION ${version} LANGUAGES CXX
-  DESCRIPTION "A header-only C++20 toolkit for replicating state with CRDTs and gossip")
+  DESCRIPTION "A header-only C++23 toolkit for replicating state with CRDTs and gossip")
 
 # Folder = namespace = target = test folder. Arrows run down only:
 #   extras              what touches the machine or another system
@@ -32,9 +32,8 @@ option(JOINERY_WERROR "Turn warnings into errors in tests and examples" OFF)
 set(JOINERY_SANITIZE "" CACHE STRING "Sanitizers for tests and examples, such as address,undefined")
 set(JOINERY_CASES_DIVISOR 1 CACHE STRING "Generated tests run 1/N of their cases")
 
-if(POLICY CMP0167)
-  cmake_policy(SET CMP0167 NEW) # Boost's own package configuration
-endif()
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF) # there are none, and the scan preprocesses each source again
+
 # GLOBAL: a project that adds this one as a subdirectory sees these targets too.
 find_package(Boost 1.74 REQUIRED GLOBAL)
 if(NOT TARGET cereal::cereal) # an application may have it as a subdirectory

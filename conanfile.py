@@ -46,7 +46,7 @@ class Joinery(ConanFile):  # type: ignore[misc]  # Conan has no type annotations
             self.requires("xxhash/[>=0.8.1 <1]")
 
     def validate(self) -> None:
-        check_min_cppstd(self, 20)
+        check_min_cppstd(self, 23)
 
     def layout(self) -> None:
         cmake_layout(self)

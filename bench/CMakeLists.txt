@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # One program per subject, run by scripts/bench, which takes this directory as the project. Within
 # the toolkit's own build the option JOINERY_BENCH adds them.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 if(CMAKE_CURRENT_SOURCE_DIR STREQUAL CMAKE_SOURCE_DIR)
   project(joinery_bench LANGUAGES CXX)
   add_subdirectory(.. joinery)

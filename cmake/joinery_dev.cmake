@@ -4,6 +4,9 @@
 add_library(joinery_dev INTERFACE)
 target_compile_options(joinery_dev INTERFACE -Wall -Wextra -Wpedantic -Wconversion -Wshadow
   $<$<BOOL:${JOINERY_WERROR}>:-Werror>)
+# doctest 2.4.9 uses __COUNTER__ and includes <ciso646>, and clang warns of both.
+target_compile_options(joinery_dev INTERFACE
+  "$<$<CXX_COMPILER_ID:Clang>:-Wno-c2y-extensions;-Wno-#warnings>")
 if(JOINERY_SANITIZE)
   # Null pointers that are followed end a program anyway; to look at each is a tenth of the code.
   set(joinery_sanitize -fsanitize=${JOINERY_SANITIZE} -fno-sanitize=null

@@ -55,7 +55,7 @@ function(joinery_module name)
   add_library(${target} INTERFACE)
   add_library(joinery::${name} ALIAS ${target})
   set_target_properties(${target} PROPERTIES EXPORT_NAME ${name})
-  target_compile_features(${target} INTERFACE cxx_std_20)
+  target_compile_features(${target} INTERFACE cxx_std_23)
   target_link_libraries(${target} INTERFACE ${ARGN})
   target_include_directories(${target} ${joinery_system} INTERFACE
     "$<BUILD_INTERFACE:${joinery_folders}>" "$<INSTALL_INTERFACE:include>")

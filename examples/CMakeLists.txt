@@ -85,9 +85,9 @@ set(tutorial_of_23_checkpointer docs/checkpointer/tutorial.md)
 # joinery_python_test(<example>): its test is <example>.py, called with the program, for 24_rooms
 # also with a browser, and for 28_mqtt with a broker.
 function(joinery_python_test name)
-  find_package(Python3 3.10 COMPONENTS Interpreter)
+  find_package(Python3 3.15 COMPONENTS Interpreter)
   if(NOT Python3_FOUND)
-    joinery_skip(examples.${name} "it needs Python 3.10")
+    joinery_skip(examples.${name} "it needs Python 3.15")
     return()
   endif()
   set(tool "")

@@ -4,8 +4,8 @@
 // The version of Joinery, which CMake reads here, and the mark of names from earlier versions.
 // The file has a long name since a program may have a version.hpp of its own.
 
-#define JOINERY_VERSION_MAJOR 0
-#define JOINERY_VERSION_MINOR 9
+#define JOINERY_VERSION_MAJOR 1
+#define JOINERY_VERSION_MINOR 0
 #define JOINERY_VERSION_PATCH 0
 
 /// Grows with each version: 10203 is 1.2.3. Usable in #if.

@@ -18,13 +18,13 @@ test_setup() {
     fi
 }
 
-build_quick() { configure_with_clang quick -DJOINERY_SLOW_TESTS=OFF && compile quick all; }
+build_quick() { configure quick quick -DJOINERY_SLOW_TESTS=OFF && compile quick all; }
 test_quick() { tests quick -LE "headers|tidy"; }
 
-build_programs() { configure_with_clang programs && compile programs all; }
+build_programs() { configure programs programs && compile programs all; }
 test_programs() { tests programs -LE "headers|tidy"; }
 
-build_threads() { configure_with_clang threads && compile threads all; }
+build_threads() { configure threads threads && compile threads all; }
 test_threads() {
     calm_addresses
     tests threads
@@ -32,8 +32,7 @@ test_threads() {
 
 # build_sanitized <target> <cmake arguments>...
 build_sanitized() {
-    find_clang >/dev/null || { broken "no clang 16 or newer with sanitizers"; return 1; }
-    configure_with_clang clang -DJOINERY_FUZZ=ON -DJOINERY_EXAMPLES=OFF "${@:2}" &&
+    configure clang clang -DJOINERY_FUZZ=ON -DJOINERY_EXAMPLES=OFF "${@:2}" &&
         compile clang "$1"
 }
 build_clang() { build_sanitized all -DJOINERY_FUZZ_CORES=OFF; }
@@ -53,11 +52,11 @@ build_release() { configure_release -DJOINERY_EXAMPLES=OFF && compile release al
 test_release() { tests release; }
 
 # The test headers.linked_build has one large unit, so it is built beside headers.compiled.
-build_headers() { configure_with_clang programs; }
+build_headers() { configure programs programs; }
 test_headers() { GLIBC_TUNABLES=$huge_pages tests programs -L "headers|tidy"; }
 
 # configure_group <mode of scripts/setup>: these groups are in the build of the stage programs.
-configure_group() { setup --test && optional_setup "$1" && configure_with_clang programs; }
+configure_group() { setup --test && optional_setup "$1" && configure programs programs; }
 
 build_packages() { configure_group --examples; }
 test_packages() { tests programs -L package; }
@@ -139,7 +138,7 @@ on_platforms() {
     local name
     for name in "$@"; do
         run cmake -S tests/portable -B "build/portable-$name" -G Ninja "-DPLATFORM=$name" \
-            "-DCLANG=$(find_clang)" --no-warn-unused-cli ||
+            "-DCLANG=$PWD/scripts/clang++" --no-warn-unused-cli ||
             { broken "configuring build/portable-$name"; continue; }
         compile "portable-$name" all && tests "portable-$name"
     done
@@ -185,7 +184,7 @@ check_with_java() {
 
 build_flink() { setup --test && optional_setup --examples; }
 test_flink() {
-    check_with_java "jobs inside Flink" env "CXX=$(find_clang || echo g++)" bindings/flink/test
+    check_with_java "jobs inside Flink" env "CXX=$PWD/scripts/clang++" bindings/flink/test
 }
 
 has_broker=

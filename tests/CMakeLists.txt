@@ -3,7 +3,7 @@ find_package(doctest 2.4 REQUIRED)
 
 add_library(joinery_test_main OBJECT main.cpp)
 target_link_libraries(joinery_test_main PUBLIC doctest::doctest PRIVATE joinery_dev)
-target_compile_features(joinery_test_main PUBLIC cxx_std_20)
+target_compile_features(joinery_test_main PUBLIC cxx_std_23)
 
 option(JOINERY_ALL_TESTS
   "With planted bugs, nested maps, pages, packages, and all extras and examples" ON)
@@ -80,7 +80,7 @@ endif()
 add_subdirectory(extras)
 
 # An xxHash below 0.8.1 has other digests or does not compile inline.
-add_test(NAME wire.old_xxhash COMMAND "${CMAKE_CXX_COMPILER}" -std=c++20 -fsyntax-only
+add_test(NAME wire.old_xxhash COMMAND "${CMAKE_CXX_COMPILER}" -std=c++23 -fsyntax-only
   "-I${CMAKE_CURRENT_SOURCE_DIR}/wire/old_xxhash" "-I${PROJECT_SOURCE_DIR}/include"
   -x c++ "${PROJECT_SOURCE_DIR}/include/wire/detail/xxhash.hpp")
 set_tests_properties(wire.old_xxhash PROPERTIES LABELS wire

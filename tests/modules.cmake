@@ -156,7 +156,7 @@ function(joinery_bytes_with name)
   add_test(NAME wire.flags_${name} COMMAND joinery_bytes_${name})
   set_tests_properties(wire.flags_${name} PROPERTIES LABELS wire)
 endfunction()
-joinery_bytes_with(extensions -std=gnu++20)
+joinery_bytes_with(extensions -std=gnu++23)
 joinery_bytes_with(unsigned_char -funsigned-char)
 if(JOINERY_ALL_TESTS AND NOT JOINERY_SANITIZE) # optimised
   joinery_bytes_with(fast -O3 -ffast-math -DXXH_FORCE_MEMORY_ACCESS=2)

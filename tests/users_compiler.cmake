@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Header-only programs as users compile them. In CI, g++ sees no other code of stream/ or extras/.
 
-find_package(Python3 3.9 COMPONENTS Interpreter)
+find_package(Python3 3.15 COMPONENTS Interpreter)
 if(Python3_FOUND)
   add_test(NAME docs.first_steps_as_typed COMMAND "${Python3_EXECUTABLE}" -B
     "${CMAKE_CURRENT_SOURCE_DIR}/docs/tutorial.py" "${PROJECT_SOURCE_DIR}/docs/core/first-steps.md")
@@ -16,7 +16,7 @@ if(missing)
   joinery_skip(examples.consumer_syntax "it needs ${missing}")
   return()
 endif()
-add_test(NAME examples.consumer_syntax COMMAND "${CMAKE_CXX_COMPILER}" -std=c++20 -fsyntax-only
+add_test(NAME examples.consumer_syntax COMMAND "${CMAKE_CXX_COMPILER}" -std=c++23 -fsyntax-only
   "$<TARGET_PROPERTY:joinery_dev,INTERFACE_COMPILE_OPTIONS>" -DWITH_KAFKA
   "-I${PROJECT_SOURCE_DIR}/include" "${PROJECT_SOURCE_DIR}/examples/25_sessions.cpp"
   COMMAND_EXPAND_LISTS)

@@ -41,7 +41,7 @@ build() {
         archive) flags+=(-DJOINERY_COMPILED -fPIC) ;;
     esac
     if [ "$2" != -O0 ]; then flags+=(-DNDEBUG); fi
-    timed "$name" "$1" -std=c++20 "$2" "${flags[@]}" -c "$4" -o "$scratch/$name.o"
+    timed "$name" "$1" -std=c++23 "$2" "${flags[@]}" -c "$4" -o "$scratch/$name.o"
 }
 # build_all <compiler> <optimisation>: each line of the input has a mode and a source.
 build_all() {
@@ -103,7 +103,7 @@ run_rows() {
     for each in {release,header-only,compiled}.{aggregate_job,clusters}; do
         g++ "$scratch/g++.$each.o" "$scratch/library.a" -o "$scratch/$each" -pthread -lz
     done
-    g++ -std=c++20 -O2 -Iinclude bench/flink/generate.cpp -o "$scratch/generate"
+    g++ -std=c++23 -O2 -Iinclude bench/flink/generate.cpp -o "$scratch/generate"
     "$scratch/generate" "$scratch/sales" 20000000 1000 spread
 
     for ((round = 0; round < 2 * rounds + 1; ++round)); do

@@ -14,14 +14,14 @@ joinery_use_compiled(nexmark host stream)
 
 # The reference answer: it sees no header of the library.
 add_executable(nexmark_sequential sequential.cpp)
-target_compile_features(nexmark_sequential PRIVATE cxx_std_20)
+target_compile_features(nexmark_sequential PRIVATE cxx_std_23)
 
 if(JOINERY_TESTS) # to optimise them takes longer than to run them
   target_compile_options(nexmark PRIVATE -O0)
   target_compile_options(nexmark_sequential PRIVATE -O0)
 endif()
 
-find_package(Python3 3.9 COMPONENTS Interpreter)
+find_package(Python3 3.15 COMPONENTS Interpreter)
 if(Python3_FOUND)
   add_test(NAME examples.nexmark COMMAND "${Python3_EXECUTABLE}" -B
     "${CMAKE_CURRENT_SOURCE_DIR}/test.py" $<TARGET_FILE:nexmark> $<TARGET_FILE:nexmark_sequential>)

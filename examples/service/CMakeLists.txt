@@ -33,7 +33,7 @@ if(NOT JOINERY_TESTS)
 endif()
 target_compile_options(service PRIVATE -O0) # to optimise it takes longer than to test it
 
-find_package(Python3 3.9 COMPONENTS Interpreter)
+find_package(Python3 3.15 COMPONENTS Interpreter)
 find_program(JOINERY_REDIS_SERVER redis-server)
 find_program(JOINERY_CURL_PROGRAM curl)
 mark_as_advanced(JOINERY_REDIS_SERVER JOINERY_CURL_PROGRAM)

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Copy this file beside the checkout and the programs of the tutorials. It builds those that are
 # there. The first build also compiles the library and its headers; later ones only your file.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(tutorials LANGUAGES CXX)
 
 add_subdirectory(joinery)

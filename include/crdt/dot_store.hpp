@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "detail/compiler.hpp"
 
 #include "detail/causal/dot_columns.hpp"
 #include "detail/causal/dot_set.hpp"

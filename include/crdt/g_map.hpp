@@ -2,7 +2,6 @@
 #pragma once
 
 #include "../containers/prefetch.hpp"
-#include "detail/compiler.hpp"
 
 #include "detail/brief/maps.hpp"
 #include "detail/container/map_codec.hpp"

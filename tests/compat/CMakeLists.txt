@@ -62,7 +62,7 @@ foreach(version 1 2 3)
 endforeach()
 set_source_files_properties(node.cpp PROPERTIES COMPILE_OPTIONS -O0)
 
-find_package(Python3 3.9 COMPONENTS Interpreter)
+find_package(Python3 3.15 COMPONENTS Interpreter)
 if(Python3_FOUND)
   foreach(case field_added_or_removed content_member_added_or_removed content_member_retyped
       element_member_added element_that_holds_unknown_members alternative_added_or_integer_widened

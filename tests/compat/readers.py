@@ -28,7 +28,7 @@ LINES_PER_FILE = 250
 
 def build(includes, folder):
     programs = [folder / f"read_files_{i}" for i in range(len(includes))]
-    compiler = [os.environ.get("CXX", "c++"), "-std=c++20", "-w", HERE / "read_files.cpp"]
+    compiler = [os.environ.get("CXX", "c++"), "-std=c++23", "-w", HERE / "read_files.cpp"]
     builds = [
         subprocess.Popen([*compiler, "-I", include, "-o", program, "-lsimdjson", "-lz", "-pthread"])
         for include, program in zip(includes, programs, strict=True)

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # The files of deploy/, and the procedures of the runbooks.
-find_package(Python3 3.9 COMPONENTS Interpreter)
+find_package(Python3 3.15 COMPONENTS Interpreter)
 find_program(JOINERY_PROMTOOL promtool)
 find_program(JOINERY_PROMETHEUS prometheus)
 find_program(JOINERY_SYSTEMD_ANALYZE systemd-analyze)

@@ -110,13 +110,13 @@ if(JOINERY_CI)
 endif()
 
 joinery_first_program(first_engine docs/core/engine.md)
-find_package(Python3 3.10 COMPONENTS Interpreter)
+find_package(Python3 3.15 COMPONENTS Interpreter)
 if(Python3_FOUND)
   add_test(NAME docs.first_engine COMMAND "${Python3_EXECUTABLE}" -B
     "${CMAKE_CURRENT_SOURCE_DIR}/first_engine.py" $<TARGET_FILE:joinery_docs_first_engine>)
   set_tests_properties(docs.first_engine PROPERTIES LABELS docs)
 else()
-  joinery_skip(docs.first_engine "it needs Python 3.10")
+  joinery_skip(docs.first_engine "it needs Python 3.15")
 endif()
 
 # The site, as scripts/docs writes it, where its tools are installed.

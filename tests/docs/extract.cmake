@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 # Makes a test case of each C++ block of a page, named after the last heading before it, with the
 # fixture `surroundings`. With -DPROGRAMS=ON the blocks are the namespaces example_1, example_2, ...
 # With -DTOGETHER=ON they follow each other as they stand, as if pasted into one file.

@@ -225,7 +225,7 @@ set(member "$<$<TARGET_EXISTS:shards_member>:$<TARGET_FILE:shards_member>>")
 set_property(TEST extras.lost_disks APPEND PROPERTY
   ENVIRONMENT "LIVE_WINDOWS=${live}" "SHARDS_MEMBER=${member}")
 
-find_package(Python3 3.9 COMPONENTS Interpreter)
+find_package(Python3 3.15 COMPONENTS Interpreter)
 find_program(JOINERY_CHROMIUM NAMES chromium google-chrome)
 mark_as_advanced(JOINERY_CHROMIUM)
 if(JOINERY_CHROMIUM AND Python3_FOUND AND joinery_asio_FOUND AND joinery_zlib_FOUND)

@@ -38,12 +38,12 @@ if(JOINERY_CI)
 endif()
 
 # By the documented format alone, in another language.
-find_package(Python3 3.9 COMPONENTS Interpreter)
+find_package(Python3 3.15 COMPONENTS Interpreter)
 if(Python3_FOUND)
   add_test(NAME golden.python
     COMMAND "${Python3_EXECUTABLE}" -B check.py "${CMAKE_CURRENT_SOURCE_DIR}"
     WORKING_DIRECTORY "${CMAKE_CURRENT_SOURCE_DIR}")
   set_tests_properties(golden.python PROPERTIES LABELS golden)
 else()
-  joinery_skip(golden.python "it needs Python 3.9")
+  joinery_skip(golden.python "it needs Python 3.15")
 endif()

@@ -52,11 +52,11 @@ set(options "-I${PROJECT_SOURCE_DIR}/include"
   "$<FILTER:$<TARGET_PROPERTY:joinery_headers,COMPILE_OPTIONS>,INCLUDE,.>"
   "-idirafter$<JOIN:$<FILTER:$<TARGET_PROPERTY:joinery_headers,INCLUDE_DIRECTORIES>,EXCLUDE,\
 ^${PROJECT_SOURCE_DIR}/include$>,$<SEMICOLON>-idirafter>")
-set(compile "${CMAKE_CXX_COMPILER}" -std=c++20 ${flags} ${options})
+set(compile "${CMAKE_CXX_COMPILER}" -std=c++23 ${flags} ${options})
 add_test(NAME headers.compiled COMMAND ${compile} -DJOINERY_COMPILED -fsyntax-only -x c++ "${all}"
   COMMAND_EXPAND_LISTS)
 
-find_package(Python3 3.10 COMPONENTS Interpreter)
+find_package(Python3 3.15 COMPONENTS Interpreter)
 if(Python3_FOUND)
   if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
     set(precompile --precompile)
@@ -69,7 +69,7 @@ if(Python3_FOUND)
     COMMAND_EXPAND_LISTS)
   set_tests_properties(headers.alone PROPERTIES RUN_SERIAL ON)
 else()
-  joinery_skip(headers.alone "it needs Python 3.10")
+  joinery_skip(headers.alone "it needs Python 3.15")
 endif()
 
 if(joinery_asio_FOUND AND NOT JOINERY_CI)
@@ -92,7 +92,6 @@ function(headers_with test compiler standard)
 endfunction()
 
 if(NOT JOINERY_CI)
-  headers_with(headers.oldest_gcc g++-12 c++20)
   headers_with(headers.newest_standard g++ c++26)
   include(bench.cmake)
 endif()

@@ -2,7 +2,7 @@
 # Compiles a program for another system with Zig, which has its headers. Nothing is linked or run.
 #   cmake -DSYSTEM=aarch64-macos -DWORK=build/systems -P tests/headers/systems.cmake
 # -DPROGRAM names another source file, and -DFOLDERS where the libraries' headers are.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 set(source "${CMAKE_CURRENT_LIST_DIR}/../..")
 if(NOT ZIG)
   set(ZIG "${source}/build/zig/ziglang/zig")
@@ -26,7 +26,7 @@ endforeach()
 
 set(ENV{ZIG_GLOBAL_CACHE_DIR} "${WORK}/cache")
 set(ENV{ZIG_LOCAL_CACHE_DIR} "${WORK}/cache")
-execute_process(COMMAND "${ZIG}" c++ -target ${SYSTEM} -std=c++20 -O0 -g0 -fno-sanitize=all -w
+execute_process(COMMAND "${ZIG}" c++ -target ${SYSTEM} -std=c++23 -O0 -g0 -fno-sanitize=all -w
   "-I${source}/include" -isystem "${WORK}/libraries" -S -emit-llvm "${PROGRAM}" -o "${WORK}/unit.ll"
   COMMAND_ERROR_IS_FATAL ANY)
 

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Clients, a network and a checker for examples/13_maelstrom.cpp. A few runs are among the tests;
 # runs.py takes any number of them.
-find_package(Python3 3.9 COMPONENTS Interpreter)
+find_package(Python3 3.15 COMPONENTS Interpreter)
 if(NOT JOINERY_EXAMPLES)
   return()
 elseif(NOT Python3_FOUND)

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # What the compiler says to mistakes, and to what only looks like one.
-set(check "${CMAKE_CXX_COMPILER}" -std=c++20 -fsyntax-only "-I${PROJECT_SOURCE_DIR}/include")
+set(check "${CMAKE_CXX_COMPILER}" -std=c++23 -fsyntax-only "-I${PROJECT_SOURCE_DIR}/include")
 
 foreach(file macros qt_macros right right_updates)
   add_test(NAME misuse.${file} COMMAND ${check} "${CMAKE_CURRENT_SOURCE_DIR}/${file}.cpp")
@@ -34,7 +34,7 @@ joinery_misuse(no_delta "returns the delta of its one change")
 joinery_misuse(no_encoding "has no encoding: name its members")
 joinery_misuse(no_equality "has no operator==: add to it")
 joinery_misuse(no_order "has no order: add to its type")
-joinery_misuse(old_language "compile with -std=c++20" -std=c++17)
+joinery_misuse(old_language "compile with -std=c++23" -std=c++17)
 joinery_misuse(plain_member "put a plain value into a register")
 joinery_misuse(plain_struct "DEFINE_STRUCT from <joinery/crdt/struct.hpp>")
 joinery_misuse(pointer "store what it points to")
@@ -47,7 +47,7 @@ joinery_misuse(watched_tree "watch takes a set or a map, or an ordered_tree")
 function(joinery_built_by name command)
   add_test(NAME misuse.${name} COMMAND sh -c "${command}" "${PROJECT_SOURCE_DIR}")
 endfunction()
-set(flags [[-std=c++20 "-I$0/include"]])
+set(flags [[-std=c++23 "-I$0/include"]])
 
 joinery_built_by(at_exit "\"${CMAKE_CXX_COMPILER}\" ${flags} \"$0/tests/misuse/at_exit.cpp\" \
   -o at_exit && ./at_exit")

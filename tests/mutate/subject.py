@@ -82,7 +82,7 @@ class Subject(ABC):
         self.plant(folder, self.bugs)
         (folder / "program.cpp").write_text("".join(f'#include "{each}"\n' for each in sources))
         command = shlex.split(os.environ.get("CXX", "c++ -O1"))
-        command += ["-std=c++20", "-w", "-pthread", "-Iinclude", "program.cpp", "-o", "program"]
+        command += ["-std=c++23", "-w", "-pthread", "-Iinclude", "program.cpp", "-o", "program"]
         subprocess.run(command + flags, cwd=folder, check=True)
 
     def run(

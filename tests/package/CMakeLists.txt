@@ -54,7 +54,7 @@ add_test(NAME package.versions COMMAND "${CMAKE_COMMAND}" "-DPREFIX=${prefix}"
   -P "${here}/versions.cmake")
 
 # No header includes one of the application's.
-add_test(NAME package.own_headers COMMAND "${CMAKE_CXX_COMPILER}" -std=c++20 -M "-I${here}/consumer/own"
+add_test(NAME package.own_headers COMMAND "${CMAKE_CXX_COMPILER}" -std=c++23 -M "-I${here}/consumer/own"
   "-I${prefix}/include" "${here}/all_headers.cpp")
 set_tests_properties(package.own_headers PROPERTIES FAIL_REGULAR_EXPRESSION "consumer/own/|error:")
 
@@ -81,7 +81,7 @@ else()
   joinery_skip(package.conan "it needs Conan: scripts/setup --examples")
 endif()
 
-set(use_old_names "${CMAKE_CXX_COMPILER}" -std=c++20 -fsyntax-only -Wall -Wextra -Wpedantic -Werror
+set(use_old_names "${CMAKE_CXX_COMPILER}" -std=c++23 -fsyntax-only -Wall -Wextra -Wpedantic -Werror
   "-I${PROJECT_SOURCE_DIR}/include" "${CMAKE_CURRENT_SOURCE_DIR}/deprecated.cpp")
 add_test(NAME package.old_names COMMAND ${use_old_names})
 add_test(NAME package.old_names_warned COMMAND ${use_old_names} -DJOINERY_WARN_DEPRECATED)

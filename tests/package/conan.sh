@@ -8,7 +8,7 @@ rm -rf "$folder"
 export CONAN_HOME="$folder/home" CC=gcc CXX=g++
 "$conan" profile detect
 "$conan" create "$source" --no-remote -o 'joinery/*:system_libraries=True' \
-    -s compiler.cppstd=20 -s build_type=Debug -c tools.cmake.cmaketoolchain:generator=Ninja \
+    -s compiler.cppstd=23 -s build_type=Debug -c tools.cmake.cmaketoolchain:generator=Ninja \
     -c "tools.cmake.cmake_layout:test_folder=$folder/test"
 diff -r "$prefix/include" "$CONAN_HOME"/p/b/*/p/include
 

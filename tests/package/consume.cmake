@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 # Configures, builds and runs the consumer in BUILD, which has Joinery in the way WAY.
 file(REMOVE_RECURSE "${BUILD}")
 if(WAY MATCHES "fetch|without_links")

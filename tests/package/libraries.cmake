@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 # The targets of outside libraries, from the package in PREFIX or from the subdirectory SOURCE.
 # FOUND names those whose library this machine has.
 file(REMOVE_RECURSE "${BUILD}")

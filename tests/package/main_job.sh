@@ -14,7 +14,7 @@ if command -v pkg-config >/dev/null; then
     flags=$(PKG_CONFIG_PATH="$folder/a blank/share/pkgconfig" pkg-config --cflags joinery)
 fi
 eval "set -- $flags" # as the shell of a Makefile reads them
-"$compiler" -std=c++20 "$@" 02_readme.cpp -o readme
+"$compiler" -std=c++23 "$@" 02_readme.cpp -o readme
 ./readme
-"$compiler" -std=c++20 -isystem "$prefix/include" 10_word_count.cpp -o word_count -pthread -lz
+"$compiler" -std=c++23 -isystem "$prefix/include" 10_word_count.cpp -o word_count -pthread -lz
 sh 10_word_count.sh ./word_count

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 # Builds and runs precompiled/ with the package in PREFIX. Its source includes headers of each
 # precompiled target, and the compiler must read none of them again.
 file(REMOVE_RECURSE "${BUILD}")

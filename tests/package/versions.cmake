@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 # Which versions and components of the package in PREFIX an application gets.
 file(REMOVE_RECURSE "${BUILD}")
 

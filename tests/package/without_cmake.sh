@@ -8,7 +8,7 @@ rm -rf "$folder"
 mkdir -p "$folder"
 cp "$examples"/01_shared_struct.* "$folder"
 cd "$folder"
-compile() { "$compiler" -std=c++20 -isystem "$prefix/include" -pthread "$@"; }
+compile() { "$compiler" -std=c++23 -isystem "$prefix/include" -pthread "$@"; }
 
 echo '#include <joinery/compiled.ipp>' >joinery.cpp
 compile -DJOINERY_COMPILED -c joinery.cpp 01_shared_struct.cpp

@@ -2,7 +2,7 @@
 # A sample of the tests, built for another platform and run there. This is a project of its own,
 # since the packages that the main one finds are this machine's.
 #   cmake -S tests/portable -B build/portable-arm64 -G Ninja -DPLATFORM=arm64
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 cmake_path(SET root NORMALIZE "${CMAKE_CURRENT_SOURCE_DIR}/../..")
 string(REGEX REPLACE "/$" "" root "${root}")
 include(platforms.cmake)
@@ -52,7 +52,7 @@ endforeach()
 
 list(JOIN flags " " CMAKE_CXX_FLAGS)
 enable_language(CXX)
-add_compile_options($<$<COMPILE_LANGUAGE:CXX>:-std=c++20> ${optimisation})
+add_compile_options($<$<COMPILE_LANGUAGE:CXX>:-std=c++23> ${optimisation})
 
 # Links to the libraries alone, since this machine's system headers lie beside them.
 set(libraries "${CMAKE_BINARY_DIR}/libraries")
@@ -95,7 +95,7 @@ if(sync_client IN_LIST parts)
   target_link_options(sync_client PRIVATE --no-entry -sEXPORTED_RUNTIME_METHODS=HEAPU8)
   set(example "${root}/examples/27_offline_list")
   add_custom_command(OUTPUT native_list DEPFILE native_list.d VERBATIM
-    COMMAND g++ -std=c++20 -pthread "-I${root}/include" -isystem "${root}/build/sources/cpp-httplib"
+    COMMAND g++ -std=c++23 -pthread "-I${root}/include" -isystem "${root}/build/sources/cpp-httplib"
       -MD -MF native_list.d "${example}.cpp" -o native_list)
   add_custom_target(native ALL DEPENDS native_list)
   run(sync_client python3 -B "${example}.py" "${CMAKE_BINARY_DIR}/native_list"

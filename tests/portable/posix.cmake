@@ -37,7 +37,7 @@ run(service python3 -B "${root}/tests/docs/tutorial.py" "${root}/docs/extras/fir
 
 if(cluster IN_LIST parts)
   add_custom_command(OUTPUT native_service DEPFILE native_service.d VERBATIM
-    COMMAND g++ -std=c++20 -pthread "-I${root}/include" -isystem "${sources}/cpp-httplib"
+    COMMAND g++ -std=c++23 -pthread "-I${root}/include" -isystem "${sources}/cpp-httplib"
       -MD -MF native_service.d "${guest_list}" -o native_service)
   add_custom_target(native ALL DEPENDS native_service)
   run(cluster python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/cluster.py"

@@ -1,12 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 # Proofs about models of five types, and a comparison of those models with the headers.
-find_package(Python3 3.10 COMPONENTS Interpreter)
+find_package(Python3 3.15 COMPONENTS Interpreter)
 find_program(JOINERY_COQC coqc)
 find_program(JOINERY_OCAMLOPT ocamlopt) # Debian's coq depends on it
 mark_as_advanced(JOINERY_COQC JOINERY_OCAMLOPT)
 if(NOT Python3_FOUND OR NOT JOINERY_COQC OR NOT JOINERY_OCAMLOPT)
   foreach(test theorems traces)
-    joinery_skip(proofs.${test} "it needs Coq, OCaml and Python 3.10: scripts/setup --examples")
+    joinery_skip(proofs.${test} "it needs Coq, OCaml and Python 3.15: scripts/setup --examples")
   endforeach()
   return()
 endif()

@@ -22,7 +22,7 @@ endif()
 # The bugs of `scripts/mutate planted` still fit the headers, the pages' figures their rows, and
 # the links their pages. Extensions of the compiler stand under guards. A page's block does not
 # mistake a name of the C library for its own.
-find_package(Python3 3.10 COMPONENTS Interpreter)
+find_package(Python3 3.15 COMPONENTS Interpreter)
 if(Python3_FOUND)
   add_test(NAME style.planted
     COMMAND "${Python3_EXECUTABLE}" -B "${PROJECT_SOURCE_DIR}/tests/mutate/planted.py" --check)
@@ -37,11 +37,11 @@ if(Python3_FOUND)
   set_tests_properties(style.planted style.figures style.links style.extensions style.pasted_names
     PROPERTIES LABELS style)
 else()
-  joinery_skip(style.planted "it needs Python 3.10")
-  joinery_skip(style.figures "it needs Python 3.10")
-  joinery_skip(style.links "it needs Python 3.10")
-  joinery_skip(style.extensions "it needs Python 3.10")
-  joinery_skip(style.pasted_names "it needs Python 3.10")
+  joinery_skip(style.planted "it needs Python 3.15")
+  joinery_skip(style.figures "it needs Python 3.15")
+  joinery_skip(style.links "it needs Python 3.15")
+  joinery_skip(style.extensions "it needs Python 3.15")
+  joinery_skip(style.pasted_names "it needs Python 3.15")
 endif()
 
 # Only this version: others lay out some lines differently.
@@ -56,7 +56,7 @@ else()
 endif()
 
 # For files that are not in older_files.txt; the stage `headers` of scripts/test runs it.
-find_program(JOINERY_CLANG_TIDY clang-tidy-16)
+find_program(JOINERY_CLANG_TIDY clang-tidy-22)
 mark_as_advanced(JOINERY_CLANG_TIDY)
 if(JOINERY_CLANG_TIDY)
   get_property(left_out GLOBAL PROPERTY JOINERY_LEFT_OUT)
@@ -65,7 +65,7 @@ if(JOINERY_CLANG_TIDY)
     "-DCLANG_TIDY=${JOINERY_CLANG_TIDY}" "-DBUILD=${CMAKE_CURRENT_BINARY_DIR}"
     -P "${CMAKE_CURRENT_SOURCE_DIR}/tidy.cmake")
 else()
-  joinery_skip(style.tidy "it needs clang-tidy-16")
+  joinery_skip(style.tidy "it needs clang-tidy-22")
 endif()
 set_tests_properties(style.tidy PROPERTIES LABELS "style;tidy" TIMEOUT 2400 RUN_SERIAL ON)
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 # Tests get the divisor from cases.hpp alone, which notices a file that has not declared its cases.
 file(GLOB_RECURSE sources RELATIVE "${SOURCE}" "${SOURCE}/tests/*.[ch]pp")
 list(REMOVE_ITEM sources tests/cases.hpp)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 # The core stays small: whatever crdt, merkle and gossip include, in any branch of an #if and through
 # any other header, is the C++ standard library without its doors to the system, Boost, cereal or
 # xxHash. A copy of these headers alone builds into a program that links no library.
@@ -46,5 +46,5 @@ list(JOIN public ">\n#include <joinery/" includes)
 file(WRITE "${BUILD}/core.cpp" "#include <joinery/${includes}>\nint main() {}\n")
 list(REMOVE_ITEM PACKAGES "${root}" "")
 list(TRANSFORM PACKAGES PREPEND -idirafter)
-execute_process(COMMAND "${COMPILER}" -std=c++20 -I. ${PACKAGES} core.cpp -o core
+execute_process(COMMAND "${COMPILER}" -std=c++23 -I. ${PACKAGES} core.cpp -o core
   WORKING_DIRECTORY "${BUILD}" COMMAND_ERROR_IS_FATAL ANY)

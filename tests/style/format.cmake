@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 # Every source is as clang-format 22 lays it out. One call takes them all: its start costs more than
 # a file does.
 file(GLOB_RECURSE sources RELATIVE "${SOURCE}"

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 # Every header below include/ belongs to a CMake target; headers include each other by relative
 # path; an include never runs up or sideways in the layers; detail/ is included by its own module
 # only, except for the builtins; a header has at most 500 lines, or 600 if it has one class; a label

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 # Each `(rule V3)` of a test has exactly one line in docs/internals/invariants.md, in the section of its
 # letter, and each line there has a test. Several stand in one pair of parentheses: `(rules W4, W5)`.
 # No test has the number of a bug, such as `(fault P2)`.

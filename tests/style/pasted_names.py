@@ -96,7 +96,7 @@ def declared_by(compiler: str, names: set[str], headers: list[str]) -> set[str]:
     """The names for which `using ::name;` compiles after those headers."""
 
     def run(source: str, *options: str) -> subprocess.CompletedProcess[str]:
-        command = [compiler, "-std=c++20", "-D_GNU_SOURCE", *options, "-xc++", "-"]
+        command = [compiler, "-std=c++23", "-D_GNU_SOURCE", *options, "-xc++", "-"]
         return subprocess.run(command, input=source, capture_output=True, text=True)
 
     includes = "".join(

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 # Under scripts/cached, __FILE__ is relative and does not lead to the file.
 file(GLOB_RECURSE sources RELATIVE "${SOURCE}"
   "${SOURCE}/tests/*.[ch]pp" "${SOURCE}/examples/*.[ch]pp" "${SOURCE}/bench/*.[ch]pp")

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 # The code of these pages is taken from examples, which are compiled and run.
 
 # The example has the lines of the excerpt, in their order.

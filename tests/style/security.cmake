@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 # tests/threats.md has 40 threats or more, each names a test, and every test that it names exists. No
 # header includes cereal's archives of pointers.
 set(wrong "")

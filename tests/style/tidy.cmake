@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 # clang-tidy has no findings in any source that older_files.txt does not name. LEFT_OUT are those
 # that need a library that is missing.
 file(GLOB_RECURSE sources RELATIVE "${SOURCE}"
@@ -94,7 +94,7 @@ set(lint [[
 execute_process(
   COMMAND xargs -a "${BUILD}/tidy/files.txt" -P ${jobs} -I{}
     sh -c "${lint}" lint "${CLANG_TIDY}" "${BUILD}/tidy" {} --quiet
-    "--config-file=${SOURCE}/.clang-tidy" "--header-filter=/(${filter})$" -- -std=c++20
+    "--config-file=${SOURCE}/.clang-tidy" "--header-filter=/(${filter})$" -- -std=c++23
     -Iinclude -Itests/style/tidy -Itests -Wno-overloaded-shift-op-parentheses -DASIO_STANDALONE
     -DJOINERY_COMPILED
     "-DNATS_SERVER_PROGRAM=\"\"" -Wno-return-type # in a namespace, main() is any function

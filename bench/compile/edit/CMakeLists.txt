@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # For edit.sh, which writes the sources 01.cpp and 23.cpp into the build folder. Each becomes two
 # programs: library_<number>, and precompiled_<number>.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(edit LANGUAGES CXX)
 
 add_subdirectory(../../.. joinery)

@@ -64,7 +64,7 @@ def headers_of(release: str) -> Path:
 def build(title: str, source: str, options: list[str], link_options: list[str]) -> Path:
     """Compiles unless it has compiled the same text before. Assertions are on."""
     compiler = os.environ.get("CXX") or ("clang++-16" if shutil.which("clang++-16") else "c++")
-    command = [compiler, "-std=c++20", "-O2", *options, str(SOURCES / source)]
+    command = [compiler, "-std=c++23", "-O2", *options, str(SOURCES / source)]
     failure = f"cannot compile {title}"
     text = output_of([*command, "-E", "-P"], failure)
     key = digest(repr(command + link_options).encode(), text)

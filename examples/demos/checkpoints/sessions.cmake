@@ -30,7 +30,7 @@ if(NOT JOINERY_TESTS AND joinery_kafka_FOUND AND TARGET doctest::doctest)
   target_compile_options(joinery_kafka_tool PRIVATE -O0)
 endif()
 
-find_package(Python3 3.9 COMPONENTS Interpreter)
+find_package(Python3 3.15 COMPONENTS Interpreter)
 if(NOT Python3_FOUND)
   joinery_skip(examples.25_sessions "it needs Python")
   return()

@@ -33,7 +33,7 @@ set_tests_properties(examples.26_totals_test PROPERTIES LABELS examples TIMEOUT 
 
 joinery_tutorial(26_totals docs/checkpointer/first-consumer.md curl sqlite3)
 
-find_package(Python3 3.9 COMPONENTS Interpreter)
+find_package(Python3 3.15 COMPONENTS Interpreter)
 if(NOT Python3_FOUND)
   joinery_skip(examples.26_totals_demo "it needs Python")
   return()

@@ -8,7 +8,7 @@ endif()
 
 # The reference answer: it sees no header of the library.
 add_executable(cluster_sequential sequential.cpp)
-target_compile_features(cluster_sequential PRIVATE cxx_std_20)
+target_compile_features(cluster_sequential PRIVATE cxx_std_23)
 target_include_directories(cluster_sequential SYSTEM PRIVATE "${JOINERY_ZLIB_INCLUDE_DIR}")
 target_link_libraries(cluster_sequential PRIVATE "${JOINERY_ZLIB_LIBRARY}")
 

@@ -3,7 +3,7 @@
 
 # The reference answer: it sees no header of the library.
 add_executable(live_sequential sequential.cpp)
-target_compile_features(live_sequential PRIVATE cxx_std_20)
+target_compile_features(live_sequential PRIVATE cxx_std_23)
 target_include_directories(live_sequential SYSTEM PRIVATE "${JOINERY_ZLIB_INCLUDE_DIR}")
 target_link_libraries(live_sequential PRIVATE "${JOINERY_ZLIB_LIBRARY}")
 
@@ -18,7 +18,7 @@ joinery_use_compiled(live_demo connectors host)
 add_custom_target(live)
 add_dependencies(live live_worker live_demo live_sequential)
 
-find_package(Python3 3.9 COMPONENTS Interpreter)
+find_package(Python3 3.15 COMPONENTS Interpreter)
 find_program(JOINERY_CHROMIUM NAMES chromium google-chrome)
 mark_as_advanced(JOINERY_CHROMIUM)
 if(JOINERY_TESTS AND Python3_FOUND)

@@ -8,7 +8,7 @@ endif()
 # The checker and the launchers see no header of the library.
 foreach(name check demo faults)
   add_executable(shards_${name} ${name}.cpp)
-  target_compile_features(shards_${name} PRIVATE cxx_std_20)
+  target_compile_features(shards_${name} PRIVATE cxx_std_23)
   target_link_libraries(shards_${name} PRIVATE joinery_dev)
   target_compile_options(shards_${name} PRIVATE $<$<CONFIG:Release>:-O1>)
 endforeach()

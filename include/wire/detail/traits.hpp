@@ -35,7 +35,7 @@ namespace detail {
 #if defined(__SIZEOF_INT128__)
 __extension__ using signed_wide = __int128;
 __extension__ using unsigned_wide = unsigned __int128;
-/// An integer of 128 bits, which the standard library counts as one in gnu++20 only.
+/// An integer of 128 bits, which the standard library counts as one in gnu++23 only.
 template <class T>
 concept wide_integer = std::same_as<T, signed_wide> || std::same_as<T, unsigned_wide>;
 #else

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(conan_consumer LANGUAGES CXX)
 
 find_package(joinery ${VERSION} EXACT REQUIRED COMPONENTS joinery extras compiled)

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # An application that has Joinery in the way WAY, and habits that get in the way of a library.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(consumer LANGUAGES CXX)
 
 # Many have a module of this name, which defines something else.
@@ -29,7 +29,7 @@ foreach(inner joinery_dev joinery_test_main)
   endif()
 endforeach()
 
-# Not in strict C++20, but in gnu++20, as CMake has it unless told otherwise.
+# Not in strict C++23, but in gnu++23, as CMake has it unless told otherwise.
 add_executable(consumer consumer.cpp)
 target_include_directories(consumer PRIVATE "${CMAKE_CURRENT_LIST_DIR}/own")
 target_compile_options(consumer PRIVATE -Wall -Wextra -Wpedantic -Wconversion -Wshadow -Werror)

@@ -18,7 +18,7 @@ int main() {
     crdt::g_counter visits;
     visits.increment(crdt::replica_id::of("left", 1), 3);
 
-    // 128 bits arrive in gnu++20 too.
+    // 128 bits arrive in gnu++23 too.
     crdt::max_register<crdt::uint128> most;
     most.assign(crdt::replica_id::of("left", 1), crdt::uint128{1} << 70U);
     const auto arrived = joinery::wire::decode<decltype(most)>(joinery::wire::encode(most));

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # An application with one program for each of the TARGETS, which links nothing else.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(libraries LANGUAGES CXX)
 
 if(OWN_ZLIB) # as a package manager or a subdirectory provides it

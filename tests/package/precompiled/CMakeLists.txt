@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # A program with all precompiled headers, a C source, and flags and macros of its own.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(precompiled LANGUAGES C CXX)
 
 find_package(joinery REQUIRED COMPONENTS precompiled precompiled_checkpointer precompiled_stream)

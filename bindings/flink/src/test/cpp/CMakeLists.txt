@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # What the tests of Java load and start, built as a user's project is: from the installed package.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(flink_tests LANGUAGES C CXX)
 find_package(joinery REQUIRED COMPONENTS asio)
 add_compile_options(-Wall -Wextra -Wpedantic -Wconversion -Wshadow -Werror)
