@@ -4,7 +4,9 @@
 cmake_minimum_required(VERSION 4.4)
 if(CMAKE_CURRENT_SOURCE_DIR STREQUAL CMAKE_SOURCE_DIR)
   project(joinery_bench LANGUAGES CXX)
+  set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
   add_subdirectory(.. joinery)
+  include_directories(SYSTEM ../include) # the benchmarks include <crdt/or_set.hpp>
   include(../cmake/joinery_dev.cmake)
   include(../cmake/joinery_libraries.cmake)
 endif()

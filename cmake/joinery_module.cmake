@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 
 # joinery_forward_headers(<folder>): writes <folder>/joinery/..., each of which includes its header.
-# Copies would defeat #pragma once in a program that also uses the short paths.
+# A link would need a privilege on Windows, and copies would defeat #pragma once.
 function(joinery_forward_headers folder)
   set(root "${PROJECT_SOURCE_DIR}/include")
   file(GLOB_RECURSE headers RELATIVE "${root}" "${root}/*.hpp" "${root}/*.ipp" "${root}/*.h")
@@ -11,32 +11,22 @@ function(joinery_forward_headers folder)
   endforeach()
 endfunction()
 
-# Users include <joinery/crdt/or_set.hpp>. The short <crdt/or_set.hpp> is searched after all other
-# folders, so that an application's own stream.hpp comes first. Joinery's own build searches the
-# short paths first, as warnings are silent in folders that are searched last, and for others in all.
-set(joinery_root "${PROJECT_BINARY_DIR}/include")
-file(MAKE_DIRECTORY "${joinery_root}")
-# On Windows, Git checks symbolic links out as text files, and to make one needs a privilege.
-set(joinery_link_error "the checkout has no links")
-if(IS_DIRECTORY "${PROJECT_SOURCE_DIR}/include/joinery/crdt")
-  file(CREATE_LINK "${PROJECT_SOURCE_DIR}/include" "${joinery_root}/joinery" SYMBOLIC
-    RESULT joinery_link_error)
-endif()
-if(joinery_link_error)
-  set(joinery_root "${PROJECT_BINARY_DIR}/forwarding")
-  joinery_forward_headers("${joinery_root}")
-endif()
+# Users include <joinery/crdt/or_set.hpp>, and get a folder that has nothing but joinery/.
+set(joinery_forwarding "${PROJECT_BINARY_DIR}/forwarding")
+set(joinery_folders "${joinery_forwarding}")
+set(joinery_system SYSTEM)
 if(PROJECT_IS_TOP_LEVEL)
-  set(joinery_folders "${PROJECT_SOURCE_DIR}/include")
-  if(joinery_link_error)
-    list(PREPEND joinery_folders "${joinery_root}")
-  endif()
-  set(joinery_last "")
+  # Joinery's own build wants warnings, and its tests include <crdt/or_set.hpp>. The links in
+  # include/joinery serve its examples, so that checkouts share their objects in ccache. On Windows,
+  # Git checks those links out as text files.
   set(joinery_system "")
-else()
-  set(joinery_folders "${joinery_root}")
-  set(joinery_last "SHELL:-idirafter \"${PROJECT_SOURCE_DIR}/include\"")
-  set(joinery_system SYSTEM)
+  if(IS_DIRECTORY "${PROJECT_SOURCE_DIR}/include/joinery/crdt")
+    set(joinery_folders "")
+  endif()
+  list(APPEND joinery_folders "${PROJECT_SOURCE_DIR}/include")
+endif()
+if(joinery_forwarding IN_LIST joinery_folders)
+  joinery_forward_headers("${joinery_forwarding}")
 endif()
 
 # joinery_module(<name> <target>...)
@@ -59,8 +49,6 @@ function(joinery_module name)
   target_link_libraries(${target} INTERFACE ${ARGN})
   target_include_directories(${target} ${joinery_system} INTERFACE
     "$<BUILD_INTERFACE:${joinery_folders}>" "$<INSTALL_INTERFACE:include>")
-  target_compile_options(${target} INTERFACE "$<BUILD_INTERFACE:${joinery_last}>"
-    "$<INSTALL_INTERFACE:SHELL:-idirafter \"$<INSTALL_PREFIX>/include/joinery\">")
   set_property(GLOBAL APPEND PROPERTY JOINERY_HEADERS ${headers})
   set_property(GLOBAL APPEND PROPERTY JOINERY_TARGETS ${target})
 endfunction()

@@ -3,6 +3,7 @@
 # there. The first build also compiles the library and its headers; later ones only your file.
 cmake_minimum_required(VERSION 4.4)
 project(tutorials LANGUAGES CXX)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 
 add_subdirectory(joinery)
 

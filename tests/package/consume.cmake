@@ -27,9 +27,6 @@ if(WAY STREQUAL "without_links")
     COMMAND_ERROR_IS_FATAL ANY)
   execute_process(COMMAND "${CMAKE_COMMAND}" --build "${BUILD}/main" --target cart
     COMMAND_ERROR_IS_FATAL ANY)
-  if(IS_SYMLINK "${BUILD}/main/include/joinery")
-    message(FATAL_ERROR "The build has made a link, for which Windows asks for a privilege")
-  endif()
 endif()
 execute_process(COMMAND "${CMAKE_COMMAND}" -S "${CMAKE_CURRENT_LIST_DIR}/consumer" -B "${BUILD}"
   -G "${GENERATOR}" "-DCMAKE_CXX_COMPILER=${COMPILER}" "-DWAY=${WAY}" "-Djoinery_ROOT=${PREFIX}"

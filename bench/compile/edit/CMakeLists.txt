@@ -3,6 +3,7 @@
 # programs: library_<number>, and precompiled_<number>.
 cmake_minimum_required(VERSION 4.4)
 project(edit LANGUAGES CXX)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 
 add_subdirectory(../../.. joinery)
 

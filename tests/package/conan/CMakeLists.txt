@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 cmake_minimum_required(VERSION 4.4)
 project(conan_consumer LANGUAGES CXX)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 
 find_package(joinery ${VERSION} EXACT REQUIRED COMPONENTS joinery extras compiled)
 

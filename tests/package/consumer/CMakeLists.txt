@@ -2,6 +2,7 @@
 # An application that has Joinery in the way WAY, and habits that get in the way of a library.
 cmake_minimum_required(VERSION 4.4)
 project(consumer LANGUAGES CXX)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 
 # Many have a module of this name, which defines something else.
 list(PREPEND CMAKE_MODULE_PATH "${CMAKE_CURRENT_LIST_DIR}/own")
@@ -34,6 +35,14 @@ add_executable(consumer consumer.cpp)
 target_include_directories(consumer PRIVATE "${CMAKE_CURRENT_LIST_DIR}/own")
 target_compile_options(consumer PRIVATE -Wall -Wextra -Wpedantic -Wconversion -Wshadow -Werror)
 target_link_libraries(consumer PRIVATE joinery::crdt)
+
+# Joinery claims no include path but <joinery/...>.
+file(CONFIGURE OUTPUT paths.cpp CONTENT [[
+#if __has_include(<crdt/or_set.hpp>)
+#error "Joinery's folders are on the application's include path"
+#endif
+]])
+target_sources(consumer PRIVATE "${CMAKE_CURRENT_BINARY_DIR}/paths.cpp")
 
 # A library that links Joinery, and is installed for others.
 add_library(app INTERFACE)

@@ -6,8 +6,7 @@
 
 #include <joinery/crdt/g_counter.hpp>
 #include <joinery/crdt/max_register.hpp>
-
-#include <crdt/replica_id.hpp> // the short path, which finds nothing of the application's
+#include <joinery/crdt/replica_id.hpp>
 
 using counts = int;
 using value = int;

@@ -2,6 +2,7 @@
 # An application with one program for each of the TARGETS, which links nothing else.
 cmake_minimum_required(VERSION 4.4)
 project(libraries LANGUAGES CXX)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 
 if(OWN_ZLIB) # as a package manager or a subdirectory provides it
   add_library(ZLIB::ZLIB INTERFACE IMPORTED)

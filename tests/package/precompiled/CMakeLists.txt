@@ -2,6 +2,7 @@
 # A program with all precompiled headers, a C source, and flags and macros of its own.
 cmake_minimum_required(VERSION 4.4)
 project(precompiled LANGUAGES C CXX)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 
 find_package(joinery REQUIRED COMPONENTS precompiled precompiled_checkpointer precompiled_stream)
 

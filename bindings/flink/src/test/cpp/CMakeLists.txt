@@ -2,6 +2,7 @@
 # What the tests of Java load and start, built as a user's project is: from the installed package.
 cmake_minimum_required(VERSION 4.4)
 project(flink_tests LANGUAGES C CXX)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 find_package(joinery REQUIRED COMPONENTS asio)
 add_compile_options(-Wall -Wextra -Wpedantic -Wconversion -Wshadow -Werror)
 
