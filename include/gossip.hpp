@@ -1,18 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "wire/language.hpp"
+#include "wire/detail/shared/language.hpp"
 
 #include "gossip/application_message.hpp"
 #include "gossip/changes.hpp"
 #include "gossip/config.hpp"
+#include "gossip/detail/shared/log_file.hpp"
+#include "gossip/detail/shared/stored_replica.hpp"
 #include "gossip/engine.hpp"
 #include "gossip/error.hpp"
 #include "gossip/event.hpp"
 #include "gossip/feed.hpp"
 #include "gossip/identity.hpp"
 #include "gossip/key_change.hpp"
-#include "gossip/log_file.hpp"
 #include "gossip/membership.hpp"
 #include "gossip/membership_config.hpp"
 #include "gossip/peer.hpp"
@@ -23,7 +24,6 @@
 #include "gossip/seal.hpp"
 #include "gossip/statistics.hpp"
 #include "gossip/storage.hpp"
-#include "gossip/stored_replica.hpp"
 #include "gossip/ticket.hpp"
 #include "gossip/watch_handle.hpp"
 #include "gossip/watch_options.hpp"

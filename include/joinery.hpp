@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "wire/language.hpp"
+#include "wire/detail/shared/language.hpp"
 
 #include "crdt.hpp"
 #include "gossip.hpp"

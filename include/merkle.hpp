@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "wire/language.hpp"
+#include "wire/detail/shared/language.hpp"
 
 #include "joinery_version.hpp"
 #include "merkle/chunks.hpp"
-#include "merkle/digest.hpp"
+#include "merkle/detail/shared/digest.hpp"
 #include "merkle/index.hpp"
 #include "merkle/options.hpp"
 #include "merkle/reconciler.hpp"

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "wire/language.hpp"
+#include "wire/detail/shared/language.hpp"
 
 #include "joinery_version.hpp"
 #include "stream/accumulator.hpp"
@@ -11,11 +11,12 @@
 #include "stream/checkpoint.hpp"
 #include "stream/compressor.hpp"
 #include "stream/contradiction.hpp"
+#include "stream/detail/shared/partition_status.hpp"
+#include "stream/detail/shared/stored_worker.hpp"
 #include "stream/frontier.hpp"
 #include "stream/job_wait.hpp"
 #include "stream/offset_filter.hpp"
 #include "stream/partition.hpp"
-#include "stream/partition_status.hpp"
 #include "stream/partitioned.hpp"
 #include "stream/plan.hpp"
 #include "stream/progress.hpp"
@@ -25,7 +26,6 @@
 #include "stream/statistics.hpp"
 #include "stream/step.hpp"
 #include "stream/store.hpp"
-#include "stream/stored_worker.hpp"
 #include "stream/submission.hpp"
 #include "stream/time_options.hpp"
 #include "stream/time_zone.hpp"

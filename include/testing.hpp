@@ -1,27 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "wire/language.hpp"
+#include "wire/detail/shared/language.hpp"
 
 #include "joinery_version.hpp"
-#include "testing/backend_suite.hpp"
 #include "testing/check_steps.hpp"
-#include "testing/codec_laws.hpp"
-#include "testing/disk.hpp"
 #include "testing/entry_laws.hpp"
 #include "testing/exhaustive.hpp"
-#include "testing/lattice_laws.hpp"
 #include "testing/laws.hpp"
-#include "testing/model.hpp"
-#include "testing/nemesis.hpp"
 #include "testing/network.hpp"
 #include "testing/random_history.hpp"
 #include "testing/sink_suite.hpp"
 #include "testing/source_suite.hpp"
-#include "testing/spec.hpp"
-#include "testing/spec_causal.hpp"
-#include "testing/spec_plain.hpp"
 #include "testing/step_oracle.hpp"
-#include "testing/store_outage.hpp"
 #include "testing/store_suite.hpp"
 #include "testing/visibility.hpp"

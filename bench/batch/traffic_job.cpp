@@ -5,8 +5,8 @@
 #include <joinery/extras/access_log.hpp>
 #include <joinery/extras/file_sink.hpp>
 #include <joinery/extras/host.hpp>
-#include <joinery/extras/json_lines.hpp>
-#include <joinery/extras/logs.hpp>
+#include <joinery/extras/simdjson/json_lines.hpp>
+#include <joinery/extras/zlib/logs.hpp>
 #include <joinery/stream/aggregate.hpp>
 
 #include <chrono>

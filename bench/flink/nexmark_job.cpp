@@ -5,7 +5,7 @@
 
 #include <joinery/extras/file_sink.hpp>
 #include <joinery/extras/host.hpp>
-#include <joinery/extras/logs.hpp>
+#include <joinery/extras/zlib/logs.hpp>
 
 #include <chrono>
 #include <exception>

@@ -4,7 +4,7 @@
 #include "../../examples/nexmark/event_source.hpp"
 #include "../replica/process.hpp"
 
-#include <stream/live_key.hpp>
+#include <stream/detail/shared/live_key.hpp>
 
 #include <algorithm>
 #include <chrono>

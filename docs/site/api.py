@@ -12,7 +12,6 @@ from markup import comment
 
 # The public header for names that stand in one of detail/.
 HOMES = {
-    "crdt/detail/causal/dot_set.hpp": "crdt/dot_store.hpp",
     "crdt/detail/value/element.hpp": "crdt/lattice.hpp",
     "crdt/detail/sequence/text_reading.hpp": "crdt/text.hpp",
 }

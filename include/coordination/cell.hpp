@@ -2,7 +2,7 @@
 #pragma once
 
 #include "../gossip/peer.hpp"
-#include "../wire/name_of.hpp"
+#include "../wire/detail/shared/name_of.hpp"
 
 #include <concepts>
 #include <cstddef>

@@ -10,8 +10,8 @@
 #include "detail/entries/key_trail.hpp"
 #include "detail/entries/known_keys.hpp"
 #include "detail/pieces.hpp"
+#include "detail/shared/footprint.hpp"
 #include "detail/value/bottom.hpp"
-#include "footprint.hpp"
 #include "id_set.hpp"
 #include "lattice.hpp"
 

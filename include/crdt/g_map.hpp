@@ -8,11 +8,11 @@
 #include "detail/container/map_walks.hpp"
 #include "detail/container/ordered_chunks.hpp"
 #include "detail/container/sorted_items.hpp"
+#include "detail/shared/overruling.hpp"
 #include "detail/value/bottom.hpp"
 #include "detail/value/checked.hpp"
 #include "detail/value/element.hpp"
 #include "entries.hpp"
-#include "overruling.hpp"
 #include "rewind_stamps.hpp"
 
 #include <algorithm>

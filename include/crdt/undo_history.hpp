@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "detail/shared/footprint.hpp"
 #include "detail/undo/state_step.hpp"
-#include "footprint.hpp"
 #include "struct.hpp"
 
 #include <algorithm>

@@ -2,9 +2,9 @@
 #pragma once
 
 #include "detail/container/cursors.hpp"
+#include "detail/shared/overruling.hpp"
 #include "detail/unordered/write_table.hpp"
 #include "entries.hpp"
-#include "overruling.hpp"
 
 #include <algorithm>
 #include <cstddef>

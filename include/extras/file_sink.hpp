@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../storage/detail/shared/folders.hpp"
+#include "../storage/detail/shared/open_file.hpp"
 #include "../storage/folder_lock.hpp"
+#include "../storage/posix_files.hpp"
 #include "../storage/record_files.hpp"
-#include "../stream/folders.hpp"
 #include "../stream/live_step.hpp"
-#include "../stream/open_file.hpp"
-#include "../stream/posix_files.hpp"
 #include "../stream/step.hpp"
 #include "../stream/store.hpp"
 #include "detail/connectors/sink/file_transaction.hpp"
@@ -48,7 +48,7 @@ public:
 
     explicit basic_file_sink(std::filesystem::path folder, Files files = Files())
         : folder_(std::move(folder)), files_(std::move(files)) {
-        stream::make_folders(files_, folder_);
+        storage::make_folders(files_, folder_);
     }
 
     /// Appends what `format(step.changes)` returns, as it is, unless the sink has the step or a
@@ -59,7 +59,7 @@ public:
     stream::step_verdict write(const stream::step<Changes>& next, Format format) {
         const std::uint32_t p = next.key.partition;
         const auto path = folder_of(p);
-        stream::make_folder(files_, path);
+        storage::make_folder(files_, path);
         const auto held = lock(path);
         detail::output_files<Files> output(files_, path);
         const detail::output_end end = read(output, p);
@@ -81,7 +81,7 @@ public:
     /// The key of the last step, from which the partition's next owner is to go on.
     std::optional<stream::step_key> last(std::uint32_t partition) {
         const auto path = folder_of(partition);
-        if (stream::succeed(files_.exists(path), "look for", path) == 0) return std::nullopt;
+        if (storage::succeed(files_.exists(path), "look for", path) == 0) return std::nullopt;
         const auto held = lock(path);
         detail::output_files<Files> output(files_, path);
         return read(output, partition).key;
@@ -90,7 +90,7 @@ public:
     /// See live_sink.
     stream::sink_key read_key(stream::sink_slot slot) {
         const auto path = folder_of(slot);
-        if (stream::succeed(files_.exists(path), "look for", path) == 0) return {};
+        if (storage::succeed(files_.exists(path), "look for", path) == 0) return {};
         const auto held = lock(path);
         return read_live(slot, path).key;
     }
@@ -98,7 +98,7 @@ public:
     template <std::invocable<transaction&> Rows>
     stream::sink_key commit(const stream::step_head& step, Rows&& rows) {
         const auto path = folder_of(step.slot);
-        stream::make_folder(files_, path);
+        storage::make_folder(files_, path);
         const auto held = lock(path);
         const detail::live_end end = read_live(step.slot, path);
         if (end.key != step.from) return end.key;

@@ -38,7 +38,7 @@ public:
     void save(const std::filesystem::path& to) override {
         for (const auto& [slot, end] : ends_) {
             const auto path = to / slot;
-            stream::make_folders(files_, path);
+            storage::make_folders(files_, path);
             slot_folder copy{files_, path};
             for (const auto& [name, size] : end.sizes) {
                 if (size == 0) continue;

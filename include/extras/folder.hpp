@@ -3,10 +3,10 @@
 
 #include "../gossip/storage.hpp"
 #include "../storage/any_backend.hpp"
+#include "../storage/detail/shared/folders.hpp"
 #include "../storage/file_backend.hpp"
+#include "../storage/posix_files.hpp"
 #include "../storage/record_files.hpp"
-#include "../stream/folders.hpp"
-#include "../stream/posix_files.hpp"
 #include "../stream/store.hpp"
 #include "detail/runtime/host/record_writer.hpp"
 #include "detail/system/task_thread.hpp"

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "../containers/backoff.hpp"
-#include "../storage/crdt_record.hpp"
+#include "../storage/detail/shared/crdt_record.hpp"
 #include "detail/stores/idle_writers.hpp"
 #include "retry.hpp"
 

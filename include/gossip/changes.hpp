@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../crdt/detail/shared/footprint.hpp"
 #include "../crdt/error.hpp"
-#include "../crdt/footprint.hpp"
 #include "../crdt/lattice.hpp"
 #include "../crdt/replica_id.hpp"
 #include "detail/state/plain_stamps.hpp"

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../wire/name_of.hpp"
+#include "../wire/detail/shared/name_of.hpp"
 
 #include <cstdint>
 #include <iosfwd>

@@ -3,8 +3,8 @@
 
 #include "../containers/column.hpp"
 #include "../wire/hash.hpp"
+#include "detail/shared/digest.hpp"
 #include "detail/trie.hpp"
-#include "digest.hpp"
 
 #include <algorithm>
 #include <bit>

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "../containers/bindings.hpp"
-#include "../wire/name_of.hpp"
+#include "../wire/detail/shared/name_of.hpp"
 #include "token.hpp"
 
 #include <cstdint>

@@ -39,8 +39,6 @@ namespace joinery::storage {
 ///
 ///     bool is_locked() const     false: nothing keeps a second process away
 ///     bool syncs_names() const   false: a power failure can undo the last writes
-///
-/// testing/backend_suite.hpp checks a backend.
 template <class B>
 concept backend = requires(B& place, std::span<const store_request> writes) {
     { place.read_all() } -> std::same_as<std::vector<stored_record>>;

@@ -11,8 +11,8 @@
 
 namespace joinery::storage {
 
-/// What a store of files needs of a file system, so that its logic also runs on a simulated disk
-/// (testing/disk.hpp). The calls are those of POSIX, but return -errno where POSIX sets errno:
+/// What a store of files needs of a file system, so that its logic also runs on a simulated disk.
+/// The calls are those of POSIX, but return -errno where POSIX sets errno:
 ///
 ///     make_directory  one folder, for its owner alone; -EEXIST if there is something
 ///     create          a new file to write, for its owner alone; -EEXIST if there is something

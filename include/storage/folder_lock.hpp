@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "detail/shared/folders.hpp"
+#include "detail/shared/open_file.hpp"
 #include "file_system.hpp"
-#include "folders.hpp"
-#include "open_file.hpp"
 #include "store_failure.hpp"
 
 #include <cerrno>

@@ -4,7 +4,7 @@
 // The arguments and results of storage::key_value.
 
 #include "../containers/bindings.hpp"
-#include "../wire/name_of.hpp"
+#include "../wire/detail/shared/name_of.hpp"
 
 #include <chrono>
 #include <cstddef>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "crdt_record.hpp"
+#include "detail/shared/crdt_record.hpp"
 
 namespace joinery::storage {
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../crdt/footprint.hpp"
+#include "../crdt/detail/shared/footprint.hpp"
 #include "../crdt/kept_fields.hpp"
 #include "../crdt/lattice.hpp"
 #include "../crdt/replica_id.hpp"

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../crdt/footprint.hpp"
+#include "../crdt/detail/shared/footprint.hpp"
 #include "worker.hpp"
 
 #include "collector.hpp"

@@ -3,7 +3,7 @@
 
 #include "../containers/bindings.hpp"
 #include "../gossip/peer.hpp"
-#include "../wire/name_of.hpp"
+#include "../wire/detail/shared/name_of.hpp"
 
 #include <cstdint>
 #include <map>

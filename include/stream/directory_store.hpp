@@ -2,16 +2,16 @@
 #pragma once
 
 #include "../containers/hex.hpp"
+#include "../storage/detail/shared/folders.hpp"
+#include "../storage/detail/shared/open_file.hpp"
+#include "../storage/detail/shared/replace_file.hpp"
+#include "../storage/file_system.hpp"
 #include "../storage/folder_lock.hpp"
-#include "../storage/replace_file.hpp"
+#include "../storage/posix_files.hpp"
 #include "../wire/codec.hpp"
 #include "../wire/hash.hpp"
 #include "detail/epoch/doubtful_names.hpp"
 #include "detail/epoch/object_packs.hpp"
-#include "file_system.hpp"
-#include "folders.hpp"
-#include "open_file.hpp"
-#include "posix_files.hpp"
 #include "store.hpp"
 
 #include <algorithm>
@@ -48,7 +48,7 @@ namespace joinery::stream {
 /// Source     write, fsync, rename, fsync of the directory: Pillai et al., OSDI 2014.
 /// One process at a time uses a directory: a second one gets store_in_use. Copies, and further
 /// stores in the same process, share it.
-template <file_system Files>
+template <storage::file_system Files>
 class basic_directory_store {
 public:
     /// Larger files are not read, and larger objects and records are refused.
@@ -60,10 +60,10 @@ public:
         : directory_(std::move(directory)),
           max_bytes_(max_bytes),
           disk_(std::make_shared<disk>(std::move(files), directory_)) {
-        if (!has(disk_->records.path)) make_folders(disk_->files, directory_);
+        if (!has(disk_->records.path)) storage::make_folders(disk_->files, directory_);
         disk_->lock.emplace(disk_->files, directory_);
         for (name_folder* part : {&disk_->objects, &disk_->records, &disk_->packs}) {
-            make_folder(disk_->files, part->path);
+            storage::make_folder(disk_->files, part->path);
             for (const auto& name : list(part->path))
                 if (name.ends_with(unfinished)) disk_->files.remove(part->path / name);
             sync_path(part->path);
@@ -208,16 +208,16 @@ private:
     }
 
     bool has(const std::filesystem::path& path) const {
-        return succeed(disk_->files.exists(path), "look for", path) != 0;
+        return storage::succeed(disk_->files.exists(path), "look for", path) != 0;
     }
     std::vector<std::string> list(const std::filesystem::path& folder) const {
         std::vector<std::string> names;
-        succeed(disk_->files.list(folder, names), "list", folder);
+        storage::succeed(disk_->files.list(folder, names), "list", folder);
         return names;
     }
 
     void sync_path(const std::filesystem::path& path) const {
-        if (!sync_folder(disk_->files, path)) disk_->syncs_folders = false;
+        if (!storage::sync_folder(disk_->files, path)) disk_->syncs_folders = false;
     }
     void settle(name_folder& in) const {
         const auto failures = in.in_doubt.failures();
@@ -244,7 +244,7 @@ private:
 
     void remove(const std::filesystem::path& path) {
         if (const int result = disk_->files.remove(path); result != -ENOENT)
-            succeed(result, "remove", path);
+            storage::succeed(result, "remove", path);
     }
 
     // All that follows up to content_of needs packs_guard.
@@ -295,8 +295,9 @@ private:
         const auto path = disk_->packs.path / pack;
         try {
             if (disk_->packs.in_doubt.contains(pack)) settle(disk_->packs);
-            const auto size = open_file<Files>(disk_->files, disk_->files.open(path), path).size();
-            const auto end = static_cast<std::uint64_t>(succeed(size, "read", path));
+            const auto size =
+                storage::open_file<Files>(disk_->files, disk_->files.open(path), path).size();
+            const auto end = static_cast<std::uint64_t>(storage::succeed(size, "read", path));
             if (end < head_bytes + 2 * seal_bytes) return std::vector<std::byte>();
             bool is_damaged = true;
             for (const bool first : {true, false}) {
@@ -323,7 +324,7 @@ private:
                                                   std::uint64_t at, std::uint64_t size) const {
         const int handle = disk_->files.open(path);
         if (handle < 0) return std::nullopt;
-        open_file<Files> file(disk_->files, handle, path);
+        storage::open_file<Files> file(disk_->files, handle, path);
         std::vector<std::byte> bytes(static_cast<std::size_t>(size));
         if (file.seek(at) < 0 || file.read(bytes) != static_cast<std::int64_t>(size))
             return std::nullopt;
@@ -362,17 +363,18 @@ private:
         // A link or a socket is no file of ours.
         if (handle == -ENOENT || handle == -ELOOP || handle == -ENXIO) return std::nullopt;
         if (handle == -EIO && lost_if_unreadable) return std::nullopt;
-        open_file<Files> file(disk_->files, handle, path);
+        storage::open_file<Files> file(disk_->files, handle, path);
         const auto size = file.size();
         if (size == -EINVAL || (size >= 0 && size < std::int64_t{head_bytes})) return std::nullopt;
-        const auto length = static_cast<std::uint64_t>(succeed(size, "read", path)) - head_bytes;
+        const auto length =
+            static_cast<std::uint64_t>(storage::succeed(size, "read", path)) - head_bytes;
         if (length > max_bytes_) return std::nullopt;
         std::array<std::byte, head_bytes> head;
         std::vector<std::byte> bytes(static_cast<std::size_t>(length));
         auto got = file.read(head);
         if (got >= 0) got = file.read(bytes);
         if (got == -EIO && lost_if_unreadable) return std::nullopt;
-        succeed(got, "read", path);
+        storage::succeed(got, "read", path);
         wire::reader start(head);
         wire::digest said;
         wire::get(start, said);
@@ -386,11 +388,11 @@ private:
 };
 
 /// A store in a directory of the machine: an optional header, no part of <stream.hpp>.
-class directory_store : public basic_directory_store<posix_files> {
+class directory_store : public basic_directory_store<storage::posix_files> {
 public:
     explicit directory_store(std::filesystem::path directory,
                              std::size_t max_bytes = default_max_bytes)
-        : basic_directory_store(std::move(directory), posix_files(), max_bytes) {}
+        : basic_directory_store(std::move(directory), storage::posix_files(), max_bytes) {}
 };
 
 static_assert(recording_store<directory_store>);

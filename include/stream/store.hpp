@@ -36,9 +36,9 @@ using storage::store_in_use;
 /// objects, and a sync for each takes long.
 ///
 /// All may throw store_failure: load, above all, where it cannot tell what is there.
-/// testing/store_suite.hpp checks a store, testing/store_outage.hpp cuts the power under it and
-/// testing/store_crash.hpp kills processes that use it. The library itself opens no file; see
-/// stream/directory_store.hpp for the store that comes with it.
+/// testing/store_suite.hpp checks a store, and testing/store_crash.hpp kills processes that use
+/// it. The library itself opens no file; see stream/directory_store.hpp for the store that comes
+/// with it.
 template <class S>
 concept store = requires(S& s, const S& c, const wire::digest& name_of, std::string_view name,
                          std::span<const std::byte> bytes) {

@@ -7,12 +7,12 @@
 #include <utility>
 #include <vector>
 
+#include "../crdt/detail/shared/estate.hpp"
 #include "../crdt/entries.hpp"
-#include "../crdt/estate.hpp"
 #include "../crdt/lattice.hpp"
 #include "../wire/codec.hpp"
 #include "../wire/hash.hpp"
-#include "lattice_laws.hpp"
+#include "detail/lattice_laws.hpp"
 #include "random_history.hpp"
 
 namespace joinery::testing {

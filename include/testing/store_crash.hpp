@@ -25,8 +25,8 @@
 
 namespace joinery::testing {
 
-/// Kills processes that use a store, for POSIX. The system still writes what a killed process left:
-/// that a store syncs is shown by testing/store_outage.hpp.
+/// Kills processes that use a store, for POSIX. The system still writes what a killed process left,
+/// so this does not show that a store syncs.
 ///
 /// State      what the processes said before they died: objects put, being erased, the last record
 ///            saved, dots minted.

@@ -8,7 +8,7 @@
 #include <utility>
 
 /// What replicas did and what they had seen then, said with the containers of the standard library.
-/// Nothing of crdt/ is included here. The models of spec.hpp are functions of it.
+/// Nothing of crdt/ is included here. A type's model is a function of it.
 namespace joinery::testing {
 
 /// The n-th operation (from 0) of a replica: replica * 16 + n.

@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-#include "name_of.hpp"
+#include "detail/shared/name_of.hpp"
 
 namespace joinery::wire {
 

@@ -12,8 +12,8 @@
 #include <extras/file_sink.hpp>
 #include <extras/files.hpp>
 #include <extras/host.hpp>
-#include <extras/sqlite_cells.hpp>
-#include <extras/sqlite_sink.hpp>
+#include <extras/sqlite/sqlite_cells.hpp>
+#include <extras/sqlite/sqlite_sink.hpp>
 #include <gossip/replica.hpp>
 #include <stream/worker.hpp>
 

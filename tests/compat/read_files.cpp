@@ -5,8 +5,8 @@
 // is the number of a stream::job_rules, or empty for the default.
 #include <extras/access_log.hpp>
 #include <extras/csv.hpp>
-#include <extras/json_lines.hpp>
-#include <extras/logs.hpp>
+#include <extras/simdjson/json_lines.hpp>
+#include <extras/zlib/logs.hpp>
 
 #include <cstddef>
 #include <exception>

@@ -15,7 +15,6 @@
 #include <extras/encoded_store.hpp>
 #include <extras/guarded.hpp>
 #include <extras/job_archive.hpp>
-#include <extras/logs.hpp>
 #include <extras/records.hpp>
 #include <extras/shards_tool.hpp>
 #include <extras/shared_node.hpp>
@@ -23,6 +22,7 @@
 #include <extras/sodium/sodium_keys.hpp>
 #include <extras/sqlite/sqlite.hpp>
 #include <extras/tool.hpp>
+#include <extras/zlib/logs.hpp>
 #include <extras/zstd/zstd_compressor.hpp>
 #include <stream/aggregate.hpp>
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // The platform `no-builtins` of tests/portable runs these checks on the fallbacks.
 #include <containers/detail/builtins.hpp>
-#include <wire/name_of.hpp>
+#include <wire/detail/shared/name_of.hpp>
 
 #include <doctest/doctest.h>
 

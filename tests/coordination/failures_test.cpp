@@ -54,7 +54,7 @@ TEST_CASE("a lock keeps the reason of a failed call until one succeeds") {
 }
 
 TEST_CASE("what a store throws in a keeper's thread reaches the caller") {
-    struct refusing : joinery::testing::memory_cells {
+    struct refusing : joinery::testing::memory_lock_store {
         static coordination::answer read(const std::string&, coordination::duration) {
             throw std::runtime_error("permission denied");
         }

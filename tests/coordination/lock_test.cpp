@@ -3,8 +3,8 @@
 
 #include "table.hpp"
 
+#include "../support/memory_lock_store.hpp"
 #include <coordination/lock.hpp>
-#include <testing/memory_cells.hpp>
 
 #include <algorithm>
 #include <chrono>
@@ -22,13 +22,13 @@ using coordination::lock;
 using coordination::lock_state;
 using coordination_test::candidate;
 using coordination_test::table;
-using joinery::testing::memory_cells;
+using joinery::testing::memory_lock_store;
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
 namespace {
 
-struct falling_versions : memory_cells {
+struct falling_versions : memory_lock_store {
     static constexpr bool versions_rise = false;
 };
 
@@ -75,7 +75,7 @@ std::vector<lock_state> chase(std::uint64_t size) {
 
 } // namespace
 
-static_assert(coordination::cell<memory_cells>);
+static_assert(coordination::cell<memory_lock_store>);
 static_assert(!coordination::cell<falling_versions>);
 
 TEST_CASE("who comes first holds first, and tokens rise") {
@@ -196,7 +196,8 @@ TEST_CASE("who has waited for long still begins with half of its lease") {
 }
 
 TEST_CASE("a write without an answer is found again and not made twice") {
-    for (const auto lost : {memory_cells::fault::answer_lost, memory_cells::fault::request_lost}) {
+    for (const auto lost :
+         {memory_lock_store::fault::answer_lost, memory_lock_store::fault::request_lost}) {
         table t;
         lock a(candidate(1)), b(candidate(2));
         a.acquire();
@@ -208,7 +209,7 @@ TEST_CASE("a write without an answer is found again and not made twice") {
         t.settle(a);
         CHECK(a.held(t.now));
         CHECK(a.statistics().unanswered == 1);
-        CHECK(a.statistics().recovered == (lost == memory_cells::fault::answer_lost ? 1 : 0));
+        CHECK(a.statistics().recovered == (lost == memory_lock_store::fault::answer_lost ? 1 : 0));
         CHECK(t.store.writes() == 1);
         b.acquire();
         t.settle(b);

@@ -3,9 +3,9 @@
 
 #include <doctest/doctest.h>
 
+#include "../support/memory_lock_store.hpp"
 #include <coordination/cell.hpp>
 #include <coordination/lock_options.hpp>
-#include <testing/memory_cells.hpp>
 
 #include <chrono>
 #include <cstddef>
@@ -19,7 +19,7 @@ namespace coordination = joinery::coordination;
 
 /// Some components around one table: cells and a clock, in one thread.
 struct table {
-    joinery::testing::memory_cells store;
+    joinery::testing::memory_lock_store store;
     coordination::time_point now{std::chrono::seconds(1000)};
 
     /// Makes the next call that is due. False if the component waits for others or for the clock.

@@ -2,7 +2,7 @@
 // What the examples of docs/extras/sources.md take for granted, and then the examples.
 #include "own_folder.hpp"
 
-#include <extras/logs.hpp>
+#include <extras/zlib/logs.hpp>
 
 #include <doctest/doctest.h>
 

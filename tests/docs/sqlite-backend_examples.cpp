@@ -3,9 +3,9 @@
 // docs/internals/replica.md explains it.
 #include "own_folder.hpp"
 
+#include "../support/backend_suite.hpp"
 #include <extras/folder.hpp>
 #include <storage.hpp>
-#include <testing/backend_suite.hpp>
 
 #include <cstddef>
 #include <doctest/doctest.h>

@@ -3,11 +3,11 @@
 
 #include "own_folder.hpp"
 
+#include "../support/backend_suite.hpp"
 #include <extras/folder.hpp>
 #include <extras/sqlite/sqlite.hpp>
 #include <storage.hpp>
 #include <storage/key_value_backend.hpp>
-#include <testing/backend_suite.hpp>
 
 #include <chrono>
 #include <cstddef>

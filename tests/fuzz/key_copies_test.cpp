@@ -8,7 +8,7 @@
 #include <crdt/or_set.hpp>
 #include <crdt/ordered_tree.hpp>
 #include <crdt/rw_set.hpp>
-#include <storage/crdt_record.hpp>
+#include <storage/detail/shared/crdt_record.hpp>
 #include <stream/accumulator.hpp>
 #include <wire/codec.hpp>
 

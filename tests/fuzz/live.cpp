@@ -5,7 +5,7 @@
 #include <stream/detail/live/pane_request.hpp>
 #include <stream/detail/live/partition_state.hpp>
 #include <stream/detail/live/window_assembler.hpp>
-#include <stream/live_key.hpp>
+#include <stream/detail/shared/live_key.hpp>
 
 #include "target.hpp"
 

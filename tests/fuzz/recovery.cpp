@@ -4,8 +4,8 @@
 #include "../gossip/support/shop_replica.hpp"
 #include "target.hpp"
 
-#include <gossip/detail/durable/log_file.hpp>
 #include <gossip/detail/durable/recovery.hpp>
+#include <gossip/detail/shared/log_file.hpp>
 
 #include <algorithm>
 #include <chrono>
@@ -60,9 +60,9 @@ bool damage(gossip::stored_record& record, fuzz::source& in) {
         record.bytes.insert(place, more.begin(), more.end());
         return false;
     }
-    gossip::detail::log_file log(gossip::detail::log_file::number_of(record.name));
+    gossip::log_file log(gossip::log_file::number_of(record.name));
     log.read(record.bytes, [](auto, auto) {});
-    log.add(static_cast<gossip::detail::log_entry>(low % 4), more, 1);
+    log.add(static_cast<gossip::log_entry>(low % 4), more, 1);
     const fuzz::bytes& entry = log.write(1);
     record.bytes.insert(record.bytes.end(), entry.begin(), entry.end());
     return true;

@@ -6,7 +6,7 @@
 #include <iostream>
 #include <map>
 
-#include <gossip/log_file.hpp>
+#include <gossip/detail/shared/log_file.hpp>
 #include <stream/detail/checkpointer/messages.hpp>
 #include <stream/detail/worker/checkpoint_request.hpp>
 #include <stream/detail/worker/job_checkpoint.hpp>

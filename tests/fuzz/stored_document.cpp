@@ -4,7 +4,7 @@
 #include "../gossip/support/stored_notes.hpp"
 #include "target.hpp"
 
-#include <gossip/log_file.hpp>
+#include <gossip/detail/shared/log_file.hpp>
 
 #include <algorithm>
 

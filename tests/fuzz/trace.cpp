@@ -5,7 +5,7 @@
 #include <deque>
 #include <string>
 
-#include <testing/model.hpp>
+#include "../support/model.hpp"
 
 #include "engines.hpp"
 #include "target.hpp"

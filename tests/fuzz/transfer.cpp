@@ -4,7 +4,7 @@
 #include "engines.hpp"
 #include "target.hpp"
 
-#include <crdt/estate.hpp>
+#include <crdt/detail/shared/estate.hpp>
 
 #include <chrono>
 #include <cstddef>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <merkle/chunks.hpp>
-#include <merkle/digest.hpp>
+#include <merkle/detail/shared/digest.hpp>
 #include <wire/hash.hpp>
 
 #include "crdt_types.hpp"

@@ -2,12 +2,12 @@
 #include "../extras/support/scratch.hpp"
 #include "bucket_backend.hpp"
 
+#include "../support/backend_suite.hpp"
+#include "../support/disk.hpp"
 #include <extras/store_result.hpp>
 #include <gossip/storage.hpp>
 #include <storage/file_backend.hpp>
 #include <stream/directory_store.hpp>
-#include <testing/backend_suite.hpp>
-#include <testing/disk.hpp>
 
 #include <doctest/doctest.h>
 
@@ -332,7 +332,7 @@ TEST_CASE("The names of release 0.2 take designators and find their functions") 
     tell(its, joinery::extras::store_result{.id = id, .born = 0, .error = {}});
     CHECK(its.told == 3);
     const extras_test::scratch place;
-    joinery::stream::posix_files files;
+    joinery::storage::posix_files files;
     make_folders(files, place.path() / name);
     CHECK(std::filesystem::is_directory(place.path() / "a"));
 }

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <doctest/doctest.h>
 
+#include "../support/backend_suite.hpp"
 #include <gossip/random.hpp>
 #include <storage/key_value_backend.hpp>
 #include <storage/key_value_wrapper.hpp>
-#include <testing/backend_suite.hpp>
 #include <testing/memory_store.hpp>
 #include <wire/json.hpp>
 

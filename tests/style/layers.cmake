@@ -2,8 +2,8 @@
 cmake_minimum_required(VERSION 4.4)
 # Every header below include/ belongs to a CMake target; headers include each other by relative
 # path; an include never runs up or sideways in the layers; detail/ is included by its own module
-# only, except for the builtins; a header has at most 500 lines, or 600 if it has one class; a label
-# of a comment begins its line.
+# only, except for detail/shared/ and the builtins; a header has at most 500 lines, or 600 if it has
+# one class; a label of a comment begins its line.
 set(below_containers containers)
 set(below_wire containers wire)
 set(below_crdt containers wire crdt)
@@ -106,7 +106,8 @@ foreach(header IN LISTS present)
     rank_in_extras(used_rank "${path}")
     if(NOT used IN_LIST below_${module} AND NOT path IN_LIST below_all)
       string(APPEND wrong "${header}: includes ${path}, which is not below ${module}\n")
-    elseif(path MATCHES "/detail/" AND NOT used STREQUAL module AND NOT path IN_LIST below_all)
+    elseif(path MATCHES "/detail/" AND NOT path MATCHES "/detail/shared/"
+        AND NOT used STREQUAL module AND NOT path IN_LIST below_all)
       string(APPEND wrong "${header}: includes ${path}, a detail of ${used}\n")
     elseif(used_rank GREATER rank)
       string(APPEND wrong "${header}: includes ${path}, of a later subject in extras/README.md\n")

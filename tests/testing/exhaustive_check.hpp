@@ -6,8 +6,8 @@
 
 #include <doctest/doctest.h>
 
+#include "../support/spec.hpp"
 #include <testing/exhaustive.hpp>
-#include <testing/spec.hpp>
 
 #include "../cases.hpp"
 

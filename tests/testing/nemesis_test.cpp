@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // Has generated cases.
-#include <testing/nemesis.hpp>
+#include "../support/nemesis.hpp"
 
 #include <doctest/doctest.h>
 

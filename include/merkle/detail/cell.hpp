@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../digest.hpp"
 #include "field.hpp"
+#include "shared/digest.hpp"
 
 #include <array>
 #include <cstddef>

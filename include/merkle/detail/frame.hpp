@@ -4,8 +4,8 @@
 #include "../../containers/column.hpp"
 #include "../../wire/reader.hpp"
 #include "../../wire/writer.hpp"
-#include "../digest.hpp"
 #include "block.hpp"
+#include "shared/digest.hpp"
 
 #include <cstddef>
 #include <cstdint>

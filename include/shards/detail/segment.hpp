@@ -4,7 +4,7 @@
 // One record of the log: checksummed blocks, each of whole entries. The first entry is a header.
 
 #include "../../containers/function_ref.hpp"
-#include "../../gossip/log_file.hpp"
+#include "../../gossip/detail/shared/log_file.hpp"
 #include "format.hpp"
 
 #include <algorithm>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../gossip/stored_replica.hpp"
+#include "../../gossip/detail/shared/stored_replica.hpp"
 #include "replay.hpp"
 #include "stored_core.hpp"
 #include "table.hpp"

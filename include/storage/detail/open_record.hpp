@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../open_file.hpp"
 #include "../record_files.hpp"
+#include "shared/open_file.hpp"
 
 #include <concepts>
 #include <cstdint>

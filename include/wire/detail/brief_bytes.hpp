@@ -11,8 +11,8 @@
 #include <vector>
 
 #include "../limits.hpp"
-#include "../varint.hpp"
 #include "endian.hpp"
+#include "shared/varint.hpp"
 #include "varint_words.hpp"
 
 // The writer and the reader of brief messages, see brief.hpp. Both are sticky: after decline(),

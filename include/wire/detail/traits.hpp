@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../language.hpp"
+#include "shared/language.hpp"
 
 #include <array>
 #include <bit>

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
+#include <crdt/detail/shared/overruling.hpp>
 #include <crdt/event_log.hpp>
 #include <crdt/expiring_map.hpp>
 #include <crdt/lww_map.hpp>
-#include <crdt/overruling.hpp>
 #include <crdt/rewind_stamps.hpp>
 #include <crdt/tree.hpp>
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <crdt/bounded_counter.hpp>
-#include <crdt/estate.hpp>
+#include <crdt/detail/shared/estate.hpp>
 #include <crdt/event_log.hpp>
 #include <crdt/ew_flag.hpp>
 #include <crdt/g_counter.hpp>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // quantiles and top, and the sketches that they are made of. Their laws are in laws_logs_test.cpp.
-#include <crdt/footprint.hpp>
+#include <crdt/detail/shared/footprint.hpp>
 #include <crdt/json.hpp>
 #include <crdt/print.hpp>
 #include <crdt/quantiles.hpp>

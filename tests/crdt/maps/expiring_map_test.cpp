@@ -11,7 +11,7 @@
 #include <crdt/json.hpp>
 #include <crdt/print.hpp>
 #include <testing/entry_laws.hpp>
-#include <wire/schema_hash.hpp>
+#include <wire/detail/shared/schema_hash.hpp>
 
 #include "../support/expiring_steps.hpp"
 

@@ -9,7 +9,7 @@
 #include <crdt/unordered_lww_map.hpp>
 #include <doctest/doctest.h>
 #include <testing/laws.hpp>
-#include <wire/schema_hash.hpp>
+#include <wire/detail/shared/schema_hash.hpp>
 
 #include <array>
 #include <cstddef>

@@ -6,8 +6,8 @@
 
 #include <extras/detail/connectors/formats/access_log_format.hpp>
 #include <extras/detail/connectors/formats/csv_format.hpp>
-#include <extras/logs.hpp>
 #include <extras/simdjson/detail/json_framing.hpp>
+#include <extras/zlib/logs.hpp>
 
 #include <cstddef>
 #include <cstdint>

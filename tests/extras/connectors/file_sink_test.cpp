@@ -8,10 +8,10 @@
 #include "live_steps.hpp"
 #include "steps.hpp"
 
+#include "../../support/disk.hpp"
 #include <crdt/pn_counter.hpp>
 #include <extras/file_sink.hpp>
 #include <gossip/random.hpp>
-#include <testing/disk.hpp>
 #include <testing/sink_suite.hpp>
 
 #include <algorithm>

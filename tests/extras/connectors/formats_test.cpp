@@ -13,7 +13,7 @@
 #include <extras/access_log.hpp>
 #include <extras/csv.hpp>
 #include <extras/detail/connectors/formats/csv_framing.hpp>
-#include <extras/json_lines.hpp>
+#include <extras/simdjson/json_lines.hpp>
 #include <extras/zlib/logs.hpp>
 #include <stream/collector.hpp>
 

@@ -3,7 +3,7 @@
 
 #include "../support/scratch.hpp"
 
-#include <extras/logs.hpp>
+#include <extras/zlib/logs.hpp>
 
 #include <chrono>
 #include <cstddef>

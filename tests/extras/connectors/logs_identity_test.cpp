@@ -7,7 +7,7 @@
 #include "saved_text.hpp"
 
 #include <extras/detail/connectors/logs/text_digest.hpp>
-#include <extras/logs.hpp>
+#include <extras/zlib/logs.hpp>
 
 #include <chrono>
 #include <cstddef>

@@ -11,8 +11,8 @@
 #include <extras/csv.hpp>
 #include <extras/detail/connectors/logs/log_catalog.hpp>
 #include <extras/live_sink.hpp>
-#include <extras/logs.hpp>
-#include <extras/sqlite_sink.hpp>
+#include <extras/sqlite/sqlite_sink.hpp>
+#include <extras/zlib/logs.hpp>
 #include <stream/aggregate.hpp>
 #include <stream/worker.hpp>
 

@@ -8,7 +8,7 @@
 #include "log_walk.hpp"
 #include "saved_text.hpp"
 
-#include <extras/logs.hpp>
+#include <extras/zlib/logs.hpp>
 
 #include <algorithm>
 #include <chrono>

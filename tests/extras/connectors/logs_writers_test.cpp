@@ -9,7 +9,7 @@
 #include "saved_text.hpp"
 
 #include <extras/csv.hpp>
-#include <extras/logs.hpp>
+#include <extras/zlib/logs.hpp>
 
 #include <algorithm>
 #include <chrono>

@@ -12,7 +12,7 @@
 #include "kafka_shared.hpp"
 #include "kafka_steps.hpp"
 
-#include <extras/kafka_sink.hpp>
+#include <extras/kafka/kafka_sink.hpp>
 #include <testing/sink_suite.hpp>
 
 #include <algorithm>

@@ -13,7 +13,7 @@
 
 #include <extras/job_archive.hpp>
 #include <extras/postgres/postgres.hpp>
-#include <extras/postgres_sink.hpp>
+#include <extras/postgres/postgres_sink.hpp>
 
 #include <chrono>
 #include <csignal>

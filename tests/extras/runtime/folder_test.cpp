@@ -5,9 +5,9 @@
 #include "../support/child.hpp"
 #include "../support/scratch.hpp"
 
+#include "../../support/disk.hpp"
 #include <extras/folder.hpp>
 #include <gossip/random.hpp>
-#include <testing/disk.hpp>
 
 #include <algorithm>
 #include <array>

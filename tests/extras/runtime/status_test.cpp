@@ -3,8 +3,8 @@
 
 #include <extras/describe.hpp>
 #include <extras/status.hpp>
+#include <stream/detail/shared/partition_status.hpp>
 #include <stream/live_status.hpp>
-#include <stream/partition_status.hpp>
 
 #include <chrono>
 #include <string>

@@ -9,6 +9,7 @@
 #include "../support/whole_files.hpp"
 #include "diskless.hpp"
 
+#include "../../support/backend_suite.hpp"
 #include <crdt/g_counter.hpp>
 #include <extras/backend_of.hpp>
 #include <extras/detail/runtime/host/option_reader.hpp>
@@ -17,7 +18,6 @@
 #include <extras/s3/s3.hpp>
 #include <extras/sqlite/sqlite.hpp>
 #include <gossip/replica.hpp>
-#include <testing/backend_suite.hpp>
 
 #include <atomic>
 #include <chrono>

@@ -4,6 +4,7 @@
 #include "../support/scratch.hpp"
 #include "../support/whole_files.hpp"
 
+#include "../../support/backend_suite.hpp"
 #include <crdt/g_counter.hpp>
 #include <extras/encoded_backend.hpp>
 #include <extras/encoded_store.hpp>
@@ -13,7 +14,6 @@
 #include <extras/tool.hpp>
 #include <extras/zstd/zstd_compressor.hpp>
 #include <storage/key_value_backend.hpp>
-#include <testing/backend_suite.hpp>
 #include <testing/key_value_suite.hpp>
 #include <testing/memory_store.hpp>
 

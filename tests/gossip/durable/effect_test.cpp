@@ -3,8 +3,8 @@
 #include "../support/replica_cluster.hpp"
 #include "../support/shop_replica.hpp"
 
+#include <gossip/detail/shared/stored_replica.hpp>
 #include <gossip/prometheus.hpp>
-#include <gossip/stored_replica.hpp>
 
 #include <doctest/doctest.h>
 

@@ -15,10 +15,10 @@
 namespace journal_test {
 
 namespace gossip = joinery::gossip;
+using gossip::log_entry;
+using gossip::log_file;
 using gossip::store_request;
 using gossip::detail::journal;
-using gossip::detail::log_entry;
-using gossip::detail::log_file;
 using act = store_request::kind;
 
 namespace {

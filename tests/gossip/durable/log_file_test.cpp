@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include <gossip/detail/durable/log_file.hpp>
+#include <gossip/detail/shared/log_file.hpp>
 
 #include <doctest/doctest.h>
 
@@ -12,8 +12,8 @@
 
 namespace log_file_test {
 
-using joinery::gossip::detail::log_entry;
-using joinery::gossip::detail::log_file;
+using joinery::gossip::log_entry;
+using joinery::gossip::log_file;
 
 namespace {
 

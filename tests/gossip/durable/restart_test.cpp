@@ -3,11 +3,11 @@
 #include "../support/members.hpp"
 #include "../support/replica_store.hpp"
 
+#include "../../support/disk.hpp"
 #include <crdt/or_set.hpp>
-#include <gossip/detail/durable/log_file.hpp>
+#include <gossip/detail/shared/log_file.hpp>
 #include <gossip/replica.hpp>
 #include <storage/file_backend.hpp>
-#include <testing/disk.hpp>
 #include <testing/network.hpp>
 #include <wire/error.hpp>
 
@@ -31,7 +31,6 @@ using namespace gossip_test;
 namespace {
 
 namespace crdt = joinery::crdt;
-namespace detail = joinery::gossip::detail;
 
 using notes = crdt::or_set<std::string>;
 using replica = gossip::replica<notes>;
@@ -203,10 +202,10 @@ TEST_CASE("a log with a torn end keeps what is before it, and a later program's 
     CHECK(torn.self() == id);
     CHECK(torn.state().size() == 2);
     stored = left_by("anna");
-    detail::log_file log(detail::log_file::number_of(stored[1].name));
+    gossip::log_file log(gossip::log_file::number_of(stored[1].name));
     REQUIRE(log.read(stored[1].bytes, [](auto, auto) {}));
     log.there = true;
-    log.add(static_cast<detail::log_entry>(9), {}, 1);
+    log.add(static_cast<gossip::log_entry>(9), {}, 1);
     const auto more = log.write(1);
     stored[1].bytes.insert(stored[1].bytes.end(), more.begin(), more.end());
     CHECK_THROWS_AS(replica(identity_of("anna", 2, stored)), joinery::wire::decode_error);

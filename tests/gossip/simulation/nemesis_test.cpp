@@ -3,9 +3,9 @@
 #include "../support/members.hpp"
 #include "../support/seeds.hpp"
 
+#include "../../support/nemesis.hpp"
 #include <crdt/or_set.hpp>
 #include <gossip/engine.hpp>
-#include <testing/nemesis.hpp>
 #include <wire/codec.hpp>
 
 #include <doctest/doctest.h>

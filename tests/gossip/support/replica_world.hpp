@@ -7,8 +7,8 @@
 #include <crdt/or_set.hpp>
 #include <crdt/struct.hpp>
 #include <gossip/detail/durable/recovery.hpp>
+#include <gossip/detail/shared/stored_replica.hpp>
 #include <gossip/replica.hpp>
-#include <gossip/stored_replica.hpp>
 #include <testing/network.hpp>
 
 #include <algorithm>

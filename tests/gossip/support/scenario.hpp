@@ -4,8 +4,8 @@
 #include "seeds.hpp"
 #include "shared_state.hpp"
 
+#include "../../support/model.hpp"
 #include <gossip/random.hpp>
-#include <testing/model.hpp>
 
 #include <array>
 #include <cstdint>

@@ -4,9 +4,9 @@
 #include "replica_store.hpp"
 #include "step_states.hpp"
 
+#include <gossip/detail/shared/stored_replica.hpp>
 #include <gossip/engine.hpp>
 #include <gossip/replica.hpp>
-#include <gossip/stored_replica.hpp>
 #include <testing/network.hpp>
 #include <testing/step_oracle.hpp>
 

@@ -3,9 +3,9 @@
 
 #include "stored_apps.hpp"
 
+#include "../../support/disk.hpp"
 #include <gossip/random.hpp>
 #include <storage/file_backend.hpp>
-#include <testing/disk.hpp>
 
 #include <cstdint>
 #include <map>

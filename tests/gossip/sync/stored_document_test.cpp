@@ -3,10 +3,10 @@
 #include "../../extras/support/scratch.hpp"
 #include "../support/stored_notes.hpp"
 
+#include "../../support/disk.hpp"
 #include <crdt/g_set.hpp>
 #include <storage/file_backend.hpp>
 #include <storage/key_value_backend.hpp>
-#include <testing/disk.hpp>
 #include <testing/memory_store.hpp>
 
 #include <doctest/doctest.h>

@@ -4,7 +4,7 @@
 from subject import Edit, UnitTests, before, instead, unless
 
 RECORDS = "extras/records"
-RECEIPTS = "storage/crdt_record"
+RECEIPTS = "storage/detail/shared/crdt_record"
 IDLE = "extras/detail/stores/idle_writers"
 RERUN = "changed(storage::detail::shared_id())"
 

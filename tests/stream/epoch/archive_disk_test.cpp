@@ -4,10 +4,10 @@
 
 #include "../support/samples.hpp"
 
+#include "../../support/disk.hpp"
 #include <stream/archive.hpp>
 #include <stream/directory_store.hpp>
 #include <stream/transfer.hpp>
-#include <testing/disk.hpp>
 
 #include <map>
 

@@ -4,9 +4,9 @@
 
 #include "../support/samples.hpp"
 
+#include "../../support/disk.hpp"
+#include "../../support/store_outage.hpp"
 #include <stream/directory_store.hpp>
-#include <testing/disk.hpp>
-#include <testing/store_outage.hpp>
 #include <testing/store_suite.hpp>
 
 #include <filesystem>

@@ -6,7 +6,7 @@
 #include "../support/stored_outbox.hpp"
 
 #include <gossip/random.hpp>
-#include <stream/live_key.hpp>
+#include <stream/detail/shared/live_key.hpp>
 #include <stream/outbox.hpp>
 
 #include <cases.hpp>

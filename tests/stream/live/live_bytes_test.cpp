@@ -2,8 +2,8 @@
 // The stored bytes of live jobs. Sinks and disks have them, so they must not change.
 #include <stream/detail/live/partition_state.hpp>
 #include <stream/detail/live/window_assembler.hpp>
+#include <stream/detail/shared/live_key.hpp>
 #include <stream/detail/worker/write_queue.hpp>
-#include <stream/live_key.hpp>
 
 #include "live_jobs.hpp"
 #include "live_world.hpp"

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "../../../wire/codec.hpp"
-#include "../../dot_store.hpp"
+#include "../causal/dot_store.hpp"
 
 #include <algorithm>
 #include <concepts>

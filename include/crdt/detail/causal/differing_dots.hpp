@@ -2,8 +2,8 @@
 #pragma once
 
 #include "../../../containers/prefetch.hpp"
-#include "../../dot_store.hpp"
 #include "dot_pass.hpp"
+#include "dot_store.hpp"
 
 #include <array>
 #include <cstddef>

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "../../causal_context.hpp"
-#include "../../footprint.hpp"
+#include "../shared/footprint.hpp"
 
 #include <cstdint>
 

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../dot_store.hpp"
 #include "../container/copy_charges.hpp"
+#include "dot_store.hpp"
 #include "long_keys.hpp"
 
 #include <compare>

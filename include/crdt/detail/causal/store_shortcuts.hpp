@@ -4,8 +4,8 @@
 #include "../../../containers/column.hpp"
 #include "../../../containers/detail/builtins.hpp"
 #include "../../../containers/prefetch.hpp"
-#include "../../dot_store.hpp"
 #include "dot_pass.hpp"
+#include "dot_store.hpp"
 
 #include <cstddef>
 #include <optional>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../../wire/language.hpp"
+#include "../../../wire/detail/shared/language.hpp"
 #if !defined(__SIZEOF_INT128__)
 #include "wide.hpp"
 #endif

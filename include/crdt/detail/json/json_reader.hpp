@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../../wire/detail/shared/name_of.hpp"
 #include "../../../wire/json.hpp"
-#include "../../../wire/name_of.hpp"
 #include "../../../wire/text.hpp"
 #include "../../anchor.hpp"
 #include "../../entries.hpp"

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../../wire/detail/shared/name_of.hpp"
 #include "../../../wire/fields.hpp"
-#include "../../../wire/name_of.hpp"
 #include "../../replica_id.hpp"
 #include "../counter/signed_int128.hpp"
 

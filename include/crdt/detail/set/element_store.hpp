@@ -2,7 +2,7 @@
 #pragma once
 
 #include "../../../containers/column.hpp"
-#include "../../dot_store.hpp"
+#include "../causal/dot_store.hpp"
 #include "../container/cursors.hpp"
 #include "../container/payload_column.hpp"
 #include "element_body.hpp"

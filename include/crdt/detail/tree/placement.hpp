@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../dot_store.hpp"
+#include "../causal/dot_store.hpp"
 #include "position.hpp"
 
 #include <cstdint>

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../../storage/folders.hpp"
-#include "../../../storage/open_file.hpp"
+#include "../../../storage/detail/shared/folders.hpp"
+#include "../../../storage/detail/shared/open_file.hpp"
 #include "../../../storage/record_files.hpp"
 #include "../../../storage/records.hpp"
 #include "../../../storage/store_failure.hpp"

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../../stream/folders.hpp"
-#include "../../../stream/open_file.hpp"
-#include "../../../stream/posix_files.hpp"
+#include "../../../storage/detail/shared/folders.hpp"
+#include "../../../storage/detail/shared/open_file.hpp"
+#include "../../../storage/posix_files.hpp"
 #include "../../../stream/store.hpp"
 
 #include <array>
@@ -42,7 +42,7 @@ public:
         return read();
     }
     std::vector<std::byte> read() {
-        stream::open_file<stream::posix_files> file(files_, open(), path_);
+        storage::open_file<storage::posix_files> file(files_, open(), path_);
         std::vector<std::byte> bytes(size + 1);
         const auto got = file.size() < 0 ? file.size() : file.read(bytes);
         if (got != static_cast<std::int64_t>(size))
@@ -70,26 +70,26 @@ private:
 
     void make() {
         const std::filesystem::path folder = path_.has_parent_path() ? path_.parent_path() : ".";
-        stream::make_folders(files_, folder);
+        storage::make_folders(files_, folder);
         // A random name, as processes in two containers may have the same pid.
         std::uint64_t chance = 0;
         std::memcpy(&chance, random_bytes().data(), sizeof chance);
         const std::filesystem::path beside = path_.string() + "." + std::to_string(chance) + ".new";
         {
-            stream::open_file<stream::posix_files> file(files_, files_.create(beside), beside);
+            storage::open_file<storage::posix_files> file(files_, files_.create(beside), beside);
             file.write(random_bytes());
-            stream::succeed(file.sync(), "sync", beside);
+            storage::succeed(file.sync(), "sync", beside);
         }
         // Unlike rename, this does not replace a file that another process has just created.
         const int made = ::link(beside.c_str(), path_.c_str()) == 0 ? 0 : -errno;
         files_.remove(beside);
-        if (made != -EEXIST) stream::succeed(made, "make", path_);
-        stream::sync_folder(files_, folder);
+        if (made != -EEXIST) storage::succeed(made, "make", path_);
+        storage::sync_folder(files_, folder);
         is_new_ = made == 0;
     }
 
     std::filesystem::path path_;
-    stream::posix_files files_;
+    storage::posix_files files_;
     bool is_new_ = false;
 };
 

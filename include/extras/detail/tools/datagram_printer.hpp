@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../../gossip/dissector.hpp"
-#include "../../../gossip/stored_replica.hpp"
-#include "../../../wire/schema_hash.hpp"
+#include "../../../gossip/detail/shared/dissector.hpp"
+#include "../../../gossip/detail/shared/stored_replica.hpp"
+#include "../../../wire/detail/shared/schema_hash.hpp"
 #include "../../any_cipher.hpp"
 #include "../runtime/host/datagram_seal.hpp"
 #include "capture_file.hpp"

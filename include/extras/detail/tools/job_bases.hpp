@@ -2,8 +2,8 @@
 #pragma once
 
 #include "../../../stream/archive_request.hpp"
-#include "../../../stream/live_key.hpp"
-#include "../../../stream/stored_worker.hpp"
+#include "../../../stream/detail/shared/live_key.hpp"
+#include "../../../stream/detail/shared/stored_worker.hpp"
 #include "../../sink_snapshot.hpp"
 #include "../stores/record_frames.hpp"
 #include "../system/live_folder.hpp"

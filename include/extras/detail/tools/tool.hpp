@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../../storage/replace_file.hpp"
-#include "../../../stream/folders.hpp"
-#include "../../../stream/open_file.hpp"
-#include "../../../stream/posix_files.hpp"
+#include "../../../storage/detail/shared/folders.hpp"
+#include "../../../storage/detail/shared/open_file.hpp"
+#include "../../../storage/detail/shared/replace_file.hpp"
+#include "../../../storage/posix_files.hpp"
 #include "../system/arguments.hpp"
 #include "../system/descriptors.hpp"
 
@@ -85,12 +85,12 @@ inline std::string read_file(const std::string& path) {
                              (is_folder ? ": it is a folder, not a file" : ""));
 }
 
-/// The file has its old or its new bytes, whatever happens. Throws stream::store_failure.
+/// The file has its old or its new bytes, whatever happens. Throws storage::store_failure.
 inline void replace_file(const std::filesystem::path& path, std::span<const std::byte> bytes) {
-    stream::posix_files files;
+    storage::posix_files files;
     // Of two runs at once, neither may rename what the other is still writing.
     storage::replace_file(files, path, "." + std::to_string(::getpid()) + ".joinery-new", {bytes});
-    stream::sync_folder(files, path.has_parent_path() ? path.parent_path() : ".");
+    storage::sync_folder(files, path.has_parent_path() ? path.parent_path() : ".");
 }
 
 /// Prints for each path what read(its index) throws, or that it is whole. Returns the exit status.

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../../gossip/detail/shared/stored_replica.hpp"
 #include "../../../gossip/engine.hpp"
-#include "../../../gossip/stored_replica.hpp"
-#include "../../../stream/stored_worker.hpp"
+#include "../../../stream/detail/shared/stored_worker.hpp"
 #include "../../../wire/codec.hpp"
 #include "../system/live_folder.hpp"
 #include "backup.hpp"

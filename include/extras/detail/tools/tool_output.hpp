@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../../storage/open_file.hpp"
+#include "../../../storage/detail/shared/open_file.hpp"
 #include "../../../storage/posix_files.hpp"
 #include "tool.hpp"
 

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../../wire/detail/shared/varint.hpp"
 #include "../../../wire/reader.hpp"
-#include "../../../wire/varint.hpp"
 #include "../../channel_options.hpp"
 #include "packet.hpp"
 #include "range_set.hpp"

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../../wire/detail/shared/varint.hpp"
 #include "../../../wire/reader.hpp"
-#include "../../../wire/varint.hpp"
 #include "../datagram/layout.hpp"
 #include "range_set.hpp"
 

@@ -2,9 +2,9 @@
 #pragma once
 
 #include "../../storage.hpp"
+#include "../shared/log_file.hpp"
 #include "joining_marker.hpp"
 #include "log_copy.hpp"
-#include "log_file.hpp"
 
 #include <algorithm>
 #include <cstddef>

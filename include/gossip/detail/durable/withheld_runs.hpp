@@ -2,7 +2,7 @@
 #pragma once
 
 #include "../../storage.hpp"
-#include "log_file.hpp"
+#include "../shared/log_file.hpp"
 #include "recovery.hpp"
 #include "replica_image.hpp"
 #include "replica_port.hpp"

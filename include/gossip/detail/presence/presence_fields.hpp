@@ -2,7 +2,7 @@
 #pragma once
 
 #include "../../../containers/function_ref.hpp"
-#include "../../../crdt/footprint.hpp"
+#include "../../../crdt/detail/shared/footprint.hpp"
 #include "../../../wire/fields.hpp"
 #include "../../event.hpp"
 

@@ -4,7 +4,7 @@
 #include "../../../containers/column.hpp"
 #include "../../../containers/function_ref.hpp"
 #include "../../../crdt/entries.hpp"
-#include "../../../merkle/digest.hpp"
+#include "../../../merkle/detail/shared/digest.hpp"
 #include "../../../merkle/index.hpp"
 #include "../../../wire/fields.hpp"
 #include "../../../wire/hash.hpp"

@@ -6,7 +6,7 @@
 #include "../../../crdt/entries.hpp"
 #include "../../../crdt/lattice.hpp"
 #include "../../../wire/codec.hpp"
-#include "../../../wire/schema_hash.hpp"
+#include "../../../wire/detail/shared/schema_hash.hpp"
 #include "../../error.hpp"
 #include "../watch/watch_list.hpp"
 #include "cancellations.hpp"

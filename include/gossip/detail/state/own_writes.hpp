@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../../crdt/estate.hpp"
+#include "../../../crdt/detail/shared/estate.hpp"
 #include "../datagram/layout.hpp"
 
 namespace joinery::gossip::detail {

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../../crdt/detail/shared/overruling.hpp"
 #include "../../../crdt/entries.hpp"
-#include "../../../crdt/overruling.hpp"
 
 #include <cstdint>
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../../crdt/overruling.hpp"
+#include "../../../crdt/detail/shared/overruling.hpp"
 #include "../../changes.hpp"
 #include "../../error.hpp"
 #include "../../feed.hpp"

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "../../../wire/codec.hpp"
-#include "../../../wire/schema_hash.hpp"
+#include "../../../wire/detail/shared/schema_hash.hpp"
 #include "../../window_options.hpp"
 #include "../epoch/own_limits.hpp"
 #include "keys.hpp"

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../partition_status.hpp"
 #include "../../worker_options.hpp"
+#include "../shared/partition_status.hpp"
 #include "../worker/checkpoint_store.hpp"
 #include "../worker/cluster_view.hpp"
 #include "../worker/event_queue.hpp"

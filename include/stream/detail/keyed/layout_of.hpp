@@ -4,7 +4,7 @@
 // Finds the value_layout of a type. The texts of its properties are stored, and must not change.
 
 #include "../../../wire/codec.hpp"
-#include "../../../wire/schema_hash.hpp"
+#include "../../../wire/detail/shared/schema_hash.hpp"
 #include "value_layout.hpp"
 
 #include <chrono>

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "../../../wire/codec.hpp"
-#include "../../../wire/schema_hash.hpp"
+#include "../../../wire/detail/shared/schema_hash.hpp"
 #include "../../timestamp.hpp"
 #include "layout_of.hpp"
 #include "records.hpp"

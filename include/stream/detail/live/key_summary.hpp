@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../live_key.hpp"
 #include "../../live_status.hpp"
+#include "../shared/live_key.hpp"
 
 #include <algorithm>
 #include <array>

@@ -2,9 +2,9 @@
 #pragma once
 
 #include "../../../gossip/peer.hpp"
-#include "../../live_key.hpp"
 #include "../../worker_event.hpp"
 #include "../../worker_options.hpp"
+#include "../shared/live_key.hpp"
 #include "idle_logs.hpp"
 #include "partition_state.hpp"
 #include "replay.hpp"

@@ -3,7 +3,7 @@
 
 #include "../../../gossip/identity.hpp"
 #include "../../live_status.hpp"
-#include "../../partition_status.hpp"
+#include "../shared/partition_status.hpp"
 #include "../worker/checkpoint_store.hpp"
 #include "../worker/cluster_view.hpp"
 #include "../worker/event_queue.hpp"

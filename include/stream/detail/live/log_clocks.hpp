@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../live_key.hpp"
+#include "../shared/live_key.hpp"
 #include "event_clock.hpp"
 #include "value_codec.hpp"
 

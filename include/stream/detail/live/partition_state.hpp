@@ -2,7 +2,7 @@
 #pragma once
 
 #include "../../../wire/hash.hpp"
-#include "../../live_key.hpp"
+#include "../shared/live_key.hpp"
 #include "../text/program_fault.hpp"
 #include "../worker/job_checkpoint.hpp"
 #include "job_port.hpp"

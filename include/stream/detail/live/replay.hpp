@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../live_key.hpp"
 #include "../../live_source.hpp"
+#include "../shared/live_key.hpp"
 #include "../worker/job_checkpoint.hpp"
 #include "partition_state.hpp"
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../live_key.hpp"
+#include "../shared/live_key.hpp"
 #include "../worker/archiver.hpp"
 #include "../worker/checkpoint_index.hpp"
 #include "../worker/cluster_view.hpp"

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../live_key.hpp"
 #include "../../live_step.hpp"
 #include "../../progress.hpp"
+#include "../shared/live_key.hpp"
 #include "job_port.hpp"
 #include "value_codec.hpp"
 #include "window_digest.hpp"

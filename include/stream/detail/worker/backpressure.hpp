@@ -2,9 +2,9 @@
 #pragma once
 
 #include "../../../gossip/peer.hpp"
-#include "../../live_key.hpp"
 #include "../../progress.hpp"
 #include "../../worker_options.hpp"
+#include "../shared/live_key.hpp"
 #include "cluster_view.hpp"
 
 #include <algorithm>

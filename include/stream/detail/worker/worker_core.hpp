@@ -8,13 +8,13 @@
 #include "../../../gossip/storage.hpp"
 #include "../../archive_request.hpp"
 #include "../../live_status.hpp"
-#include "../../partition_status.hpp"
 #include "../../progress.hpp"
 #include "../../worker_event.hpp"
 #include "../../worker_options.hpp"
 #include "../finite/finite_port.hpp"
 #include "../live/job_port.hpp"
 #include "../live/source_port.hpp"
+#include "../shared/partition_status.hpp"
 #include "job_name.hpp"
 
 #include <cstddef>

@@ -63,7 +63,7 @@ public:
 private:
     std::vector<std::string> tables() {
         std::vector<std::string> names;
-        stream::succeed(folder_.files.list(folder_.path, names), "list", folder_.path);
+        storage::succeed(folder_.files.list(folder_.path, names), "list", folder_.path);
         std::erase_if(names, [](const std::string& each) { return !each.ends_with(".csv"); });
         return names;
     }

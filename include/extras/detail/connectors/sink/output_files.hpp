@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../../../storage/detail/shared/open_file.hpp"
 #include "../../../../storage/record_files.hpp"
-#include "../../../../stream/open_file.hpp"
 #include "../../../../stream/step.hpp"
 #include "../../../../stream/store.hpp"
 #include "../../../../wire/hash.hpp"
@@ -69,9 +69,9 @@ public:
     void add(const output_end& before, std::string_view text, const output_end& after) {
         if (!text.empty()) folder_.append("lines", before.size, text);
         const auto path = keys();
-        stream::open_file<Files> file(folder_.files, folder_.files.append(path), path);
+        storage::open_file<Files> file(folder_.files, folder_.files.append(path), path);
         file.write(encode(after));
-        stream::succeed(file.sync(), "sync", path);
+        storage::succeed(file.sync(), "sync", path);
     }
 
 private:

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../../../storage/detail/shared/folders.hpp"
+#include "../../../../storage/detail/shared/open_file.hpp"
+#include "../../../../storage/detail/shared/replace_file.hpp"
 #include "../../../../storage/record_files.hpp"
-#include "../../../../storage/replace_file.hpp"
-#include "../../../../stream/folders.hpp"
-#include "../../../../stream/open_file.hpp"
 #include "../../../../stream/store.hpp"
 
 #include <cerrno>
@@ -31,32 +31,32 @@ struct slot_folder {
         const auto keys = path / "keys";
         const int handle = files.open(keys);
         if (handle == -ENOENT) return std::nullopt;
-        stream::open_file<Files> file(files, handle, keys);
+        storage::open_file<Files> file(files, handle, keys);
         std::vector<std::byte> bytes(
-            static_cast<std::size_t>(stream::succeed(file.size(), "read", keys)));
-        stream::succeed(file.read(bytes), "read", keys);
+            static_cast<std::size_t>(storage::succeed(file.size(), "read", keys)));
+        storage::succeed(file.read(bytes), "read", keys);
         return bytes;
     }
     /// Puts a new file in the place of `keys`, durably if the folder itself is.
     void replace_keys(std::span<const std::byte> bytes) {
         storage::replace_file(files, path / "keys", ".new", {bytes});
-        stream::sync_folder(files, path);
+        storage::sync_folder(files, path);
     }
     /// The same for a folder that its parent may not have on the disk yet.
     void secure_keys(std::span<const std::byte> bytes) {
         replace_keys(bytes);
-        stream::sync_folder(files, path.parent_path());
+        storage::sync_folder(files, path.parent_path());
     }
 
     bool has(const std::string& name) {
-        return stream::succeed(files.exists(path / name), "look for", path / name) != 0;
+        return storage::succeed(files.exists(path / name), "look for", path / name) != 0;
     }
     std::uint64_t size_of(const std::string& name) {
         const auto its = path / name;
         const int handle = files.open(its);
         if (handle == -ENOENT) return 0;
-        stream::open_file<Files> file(files, handle, its);
-        return static_cast<std::uint64_t>(stream::succeed(file.size(), "read", its));
+        storage::open_file<Files> file(files, handle, its);
+        return static_cast<std::uint64_t>(storage::succeed(file.size(), "read", its));
     }
     /// For a folder without keys: throws if this file has output.
     void check_unused(const std::string& name) {
@@ -76,13 +76,13 @@ struct slot_folder {
         int handle = files.append(its);
         const bool fresh = handle == -ENOENT;
         if (fresh) handle = files.create(its);
-        stream::open_file<Files> file(files, handle, its);
-        const auto there = static_cast<std::uint64_t>(stream::succeed(file.size(), "read", its));
+        storage::open_file<Files> file(files, handle, its);
+        const auto there = static_cast<std::uint64_t>(storage::succeed(file.size(), "read", its));
         check_size(name, there, size);
-        if (there > size) stream::succeed(files.truncate(handle, size), "truncate", its);
+        if (there > size) storage::succeed(files.truncate(handle, size), "truncate", its);
         file.write(std::as_bytes(std::span(text)));
-        stream::succeed(file.sync(), "sync", its);
-        if (fresh || size == 0) stream::sync_folder(files, path);
+        storage::succeed(file.sync(), "sync", its);
+        if (fresh || size == 0) storage::sync_folder(files, path);
     }
 };
 

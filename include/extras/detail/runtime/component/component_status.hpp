@@ -10,8 +10,8 @@
 #include "../../../../crdt/replica_id.hpp"
 #include "../../../../gossip/peer.hpp"
 #include "../../../../gossip/statistics.hpp"
+#include "../../../../stream/detail/shared/partition_status.hpp"
 #include "../../../../stream/live_status.hpp"
-#include "../../../../stream/partition_status.hpp"
 
 #include <cstdint>
 #include <optional>

@@ -3,8 +3,8 @@
 
 // The partitions of a job in /status.
 
+#include "../../../../stream/detail/shared/partition_status.hpp"
 #include "../../../../stream/live_status.hpp"
-#include "../../../../stream/partition_status.hpp"
 #include "../../../describe.hpp"
 #include "../../system/json_text.hpp"
 #include "../component/component_status.hpp"

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../../../stream/detail/shared/partition_status.hpp"
 #include "../../../../stream/live_status.hpp"
-#include "../../../../stream/partition_status.hpp"
 #include "../../system/metrics_text.hpp"
 #include "../component/component_status.hpp"
 

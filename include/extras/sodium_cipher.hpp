@@ -1,5 +1,0 @@
-// SPDX-License-Identifier: Apache-2.0
-#pragma once
-
-// The path of this header in releases up to 0.2.
-#include "sodium/sodium_cipher.hpp"

@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../../containers/detail/builtins.hpp"
+
+#include <array>
+#include <cstddef>
+#include <string_view>
+#include <type_traits>
+#include <utility>
+
+namespace joinery::wire {
+
+namespace detail {
+
+/// The name of an enumerator as the compiler spells it in the signature of enumerator(); empty for
+/// a value without a name, which is spelled as a cast.
+constexpr std::string_view enumerator_in(std::string_view text) {
+    constexpr auto none = std::string_view::npos;
+    if (const auto value = text.find("Value = "); value != none) {
+        text = text.substr(value + 8);
+        text = text.substr(0, text.find_first_of(";]"));
+    } else if (const auto name = text.find("enumerator<"); name != none) { // MSVC
+        text = text.substr(name + 11);
+        text = text.substr(0, text.rfind('>'));
+    } else {
+        return {};
+    }
+    if (text.starts_with('(')) return {};
+    return text.substr(text.rfind(':') + 1);
+}
+
+template <auto Value>
+constexpr std::string_view enumerator() {
+    return enumerator_in(JOINERY_FUNCTION_SIGNATURE);
+}
+
+template <class Enum, std::size_t... I>
+constexpr auto enumerators(std::index_sequence<I...>) {
+    return std::array{enumerator<static_cast<Enum>(I)>()...};
+}
+
+} // namespace detail
+
+/// The name of an enumerator from 0 to 63 as it stands in the program; empty for any other value.
+template <class Enum>
+    requires std::is_enum_v<Enum> && (!std::is_convertible_v<Enum, int>)
+constexpr std::string_view name_of(Enum value) {
+    constexpr auto names = detail::enumerators<Enum>(std::make_index_sequence<64>{});
+    const auto at = static_cast<std::size_t>(value);
+    return at < names.size() ? names[at] : std::string_view{};
+}
+
+} // namespace joinery::wire
