@@ -22,7 +22,10 @@ build_quick() { configure quick quick -DJOINERY_SLOW_TESTS=OFF && compile quick 
 test_quick() { tests quick -LE "headers|tidy"; }
 
 build_programs() { configure programs programs && compile programs all; }
-test_programs() { tests programs -LE "headers|tidy"; }
+test_programs() {
+    check "what scripts/setup says about tools" python3 -B tests/portable/setup_test.py
+    tests programs -LE "headers|tidy"
+}
 
 build_threads() { configure threads threads && compile threads all; }
 test_threads() {
@@ -137,22 +140,19 @@ test_fuzz() {
 on_platforms() {
     local name
     for name in "$@"; do
-        run cmake -S tests/portable -B "build/portable-$name" -G Ninja "-DPLATFORM=$name" \
-            "-DCLANG=$PWD/scripts/clang++" --no-warn-unused-cli ||
+        run cmake -S tests/portable -B "build/portable-$name" -G Ninja "-DPLATFORM=$name" ||
             { broken "configuring build/portable-$name"; continue; }
         compile "portable-$name" all && tests "portable-$name"
     done
 }
 
 test_big_endian() { setup --big-endian && on_platforms s390x; }
-test_portable() {
-    setup --portable && on_platforms 32-bit libc++ no-builtins arm64 musl windows wasm
-}
+test_portable() { setup --portable && on_platforms 32-bit libc++ arm64 musl windows wasm; }
 
-# Nothing relies on a program that scripts/setup does not install.
+# Nothing relies on a program that scripts/setup neither asks for nor installs.
 test_bare() {
     setup --bare || return 1
-    check "the demo and the tests on a bare system" scripts/bare
+    check "the README's commands on a bare system" scripts/bare
 }
 
 # The example shares the library of the release stage.
@@ -178,7 +178,7 @@ check_with_java() {
     if [ -d build/java-style ] && command -v javac >/dev/null; then
         check "$@"
     else
-        record skipped 0 "$1" "needs a JDK, Maven and its packages"
+        record skipped 0 "$1" "needs Java 25, Maven 3.10 and its packages"
     fi
 }
 

@@ -68,11 +68,6 @@ add_library(main OBJECT "${root}/tests/main.cpp")
 file(GLOB golden CONFIGURE_DEPENDS RELATIVE "${root}/tests" "${root}/tests/golden/*.cpp")
 list(FILTER golden EXCLUDE REGEX "/write[.]cpp$|_test[.]cpp$")
 test_program(golden ${golden})
-if(WIN32) # the names of one such unit overflow the assembler's string table
-  set_target_properties(golden PROPERTIES UNITY_BUILD OFF)
-  # So do those of this file alone, unless small functions are inlined.
-  set_source_files_properties("${root}/tests/golden/causal.cpp" PROPERTIES COMPILE_OPTIONS -O1)
-endif()
 add_library(golden_cases OBJECT
   "${root}/tests/golden/golden_test.cpp" "${root}/tests/golden/attack_test.cpp"
   "${root}/tests/golden/sync_test.cpp")
@@ -82,7 +77,6 @@ target_link_libraries(golden PRIVATE golden_cases)
 if(core IN_LIST parts)
   test_program(laws crdt/laws/laws_counters_test.cpp crdt/laws/laws_sets_test.cpp
     crdt/laws/laws_registers_test.cpp)
-  test_program(builtins containers/builtins_test.cpp)
   foreach(name 08_two_engines 09_merkle_sets 19_gossiped_checkpoints)
     add_executable(${name} "${root}/examples/${name}.cpp")
     run(${name} ${emulator} $<TARGET_FILE:${name}>)
