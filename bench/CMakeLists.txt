@@ -51,7 +51,7 @@ function(release_headers variable version commit)
   set(${variable} "${release}/include" PARENT_SCOPE)
 endfunction()
 
-# The engine's scenarios and its driver, also with the headers of release 0.5.
+# The engine's scenarios and its driver, also with the headers of release 0.9.
 function(gossip_scenario program)
   add_executable(${program} EXCLUDE_FROM_ALL gossip/scenario/main.cpp)
   target_link_libraries(${program} PRIVATE joinery::joinery joinery::testing)
@@ -61,10 +61,10 @@ function(gossip_scenario program)
 endfunction()
 gossip_scenario(joinery_bench_gossip_scenario)
 target_link_libraries(joinery_bench_gossip_scenario PRIVATE joinery_dev)
-release_headers(headers_0_5 0.5 1e6d69e7)
-if(headers_0_5)
-  gossip_scenario(joinery_bench_gossip_scenario_0_5)
-  target_include_directories(joinery_bench_gossip_scenario_0_5 BEFORE PRIVATE "${headers_0_5}")
+release_headers(headers_0_9 0.9 630aeaba)
+if(headers_0_9)
+  gossip_scenario(joinery_bench_gossip_scenario_0_9)
+  target_include_directories(joinery_bench_gossip_scenario_0_9 BEFORE PRIVATE "${headers_0_9}")
 endif()
 
 # The processes that the rows of replicas start. They are threaded, so no allocations are counted.

@@ -270,7 +270,7 @@ MOVES_AND_UNDO: Tables = {
     "the delta of that undo": beside_loro("undo_history: bytes to undo erasing all", 1e-3),
 }
 
-COMPILERS = ("clang++-16 -O0", "g++ -O2")
+COMPILERS = ("clang++ -O0", "g++ -O2")
 
 
 def compile_seconds(example: str) -> Line:
@@ -279,7 +279,7 @@ def compile_seconds(example: str) -> Line:
 
 
 def first_program(example: str) -> Line:
-    return each("{} -O0: CPU seconds of example " + example, ("g++", "clang++-16"))
+    return each("{} -O0: CPU seconds of example " + example, ("g++", "clang++"))
 
 
 COMPILING: Tables = {
@@ -290,8 +290,8 @@ COMPILING: Tables = {
     "[a log job]": compile_seconds("14"),
     "[shards]": compile_seconds("15"),
     "the whole library": each("{}: CPU seconds of all archives", COMPILERS),
-    "example 01": each("{} -O0: an edit of example 01, precompiled", ("clang++-16", "g++")),
-    "example 23": each("{} -O0: an edit of example 23, precompiled", ("clang++-16", "g++")),
+    "example 01": each("{} -O0: an edit of example 01, precompiled", ("clang++", "g++")),
+    "example 23": each("{} -O0: an edit of example 23, precompiled", ("clang++", "g++")),
     "a small program that syncs": each("a sync over two engines, {}", ("-O0", "-O2")),
 }
 

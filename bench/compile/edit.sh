@@ -29,7 +29,7 @@ edit_row() {
 
 edit_rows() {
     local each
-    for each in clang++-16 g++; do
+    for each in clang++ g++; do
         prepare_edits "$each" "$scratch/edit.$each"
         edit_row "$each" "$scratch/edit.$each" 01
         edit_row "$each" "$scratch/edit.$each" 23

@@ -18,5 +18,5 @@ first_programs_with() {
 
 first_programs_rows() {
     first_programs_with g++
-    first_programs_with clang++-16
+    first_programs_with clang++
 }

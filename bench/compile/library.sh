@@ -1,12 +1,23 @@
 # SPDX-License-Identifier: Apache-2.0
-# The rows of joinery::compiled, for bench/compile/run. Each program is built in three modes: with the
-# headers of release 0.3, header-only, and with the library. The examples and the job are those of
-# 0.3, which compile in all three.
+# The rows of joinery::compiled, for bench/compile/run. Each program is built in three modes: the
+# header-only one of release 0.9, today's header-only, and today's with the library.
 
 modes=(release header-only compiled)
 if [ -n "$only_seconds" ]; then modes=(header-only compiled); fi
 examples=(01_shared_struct:0.45 14_log_analytics:0.33 15_shards:0.4) # with their bars
 mapfile -t archives < <(basename -s .ipp include/compiled/*.ipp)
+
+# has_release: unpacks release 0.9 into $release, or fails if the git history lacks it.
+release=$scratch/0.9
+has_release() {
+    if [ -d "$release/include" ]; then return; fi
+    if ! git cat-file -e 630aeaba 2>/dev/null; then
+        echo "Some rows need release 0.9, commit 630aeaba, in the git history" >&2
+        return 1
+    fi
+    mkdir "$release"
+    git archive 630aeaba include examples bench | tar -x -C "$release"
+}
 
 # timed <name> <command>...: adds the command's CPU seconds to the rounds of that name.
 timed() {
@@ -27,26 +38,29 @@ over() {
     local base sum
     base=$(median "$3")
     sum=$(sum_of "${@:4}")
-    report "$1" "$(awk "BEGIN { print $sum / $base }")" x "$2" "($sum s, 0.3: $base s)"
+    report "$1" "$(awk "BEGIN { print $sum / $base }")" x "$2" "($sum s, 0.9: $base s)"
 }
 
 # build <compiler> <optimisation> <mode> <source>: the object <compiler>.<mode>.<stem>.o
+# The release's modes take its own version of a source of the checkout.
 build() {
-    local name flags=(-Iinclude)
+    local name source=$4 flags=(-Iinclude)
     name=$1.$3.$(basename "$4" .cpp)
     case "$3" in
-        release) flags=("-I$scratch/0.3/include") ;;
+        release) flags=("-I$release/include") ;;
+        release-compiled) flags=("-I$release/include" -DJOINERY_COMPILED) ;;
         compiled) flags+=(-DJOINERY_COMPILED) ;;
-        compiled-0.6) flags=("-I$scratch/0.6/include" -DJOINERY_COMPILED) ;;
         archive) flags+=(-DJOINERY_COMPILED -fPIC) ;;
     esac
+    if [[ $3 == release* && $source != /* ]]; then source=$release/$source; fi
     if [ "$2" != -O0 ]; then flags+=(-DNDEBUG); fi
-    timed "$name" "$1" -std=c++23 "$2" "${flags[@]}" -c "$4" -o "$scratch/$name.o"
+    timed "$name" "$1" -std=c++23 "$2" "${flags[@]}" -c "$source" -o "$scratch/$name.o"
 }
 # build_all <compiler> <optimisation>: each line of the input has a mode and a source.
 build_all() {
     export -f build timed
-    scratch=$scratch xargs -L 1 -P "${JOBS:-1}" bash -c 'build "$@"' - "$1" "$2"
+    scratch=$scratch release=$release \
+        xargs -L 1 -P "${JOBS:-1}" bash -c 'build "$@"' - "$1" "$2"
 }
 
 # seconds_rows <compiler> <optimisation>
@@ -66,7 +80,7 @@ compile_rows() {
     local each mode round stem
     for ((round = 0; round < $3; ++round)); do
         for each in "${examples[@]}"; do
-            for mode in "${modes[@]}"; do echo "$mode $scratch/0.3/examples/${each%:*}.cpp"; done
+            for mode in "${modes[@]}"; do echo "$mode examples/${each%:*}.cpp"; done
         done
         [ -n "$only_seconds" ] || printf "%s $scratch/joinery.cpp\n" release header-only
         printf "archive $scratch/archives/%s.cpp\n" "${archives[@]}"
@@ -96,7 +110,7 @@ run_job() {
 # Needs the archives that compile_rows has built with g++.
 run_rows() {
     local each mode round
-    for each in "$scratch/0.3/bench/flink/aggregate_job" bench/compile/clusters; do
+    for each in bench/flink/aggregate_job bench/compile/clusters; do
         printf "%s $each.cpp\n" "${modes[@]}"
     done | build_all g++ -O2
     ar rc "$scratch/library.a" "$scratch"/g++.archive.*.o
@@ -121,16 +135,12 @@ run_rows() {
 
 library_rows() {
     local each
-    mkdir "$scratch/0.3" "$scratch/archives"
-    if ! git archive 5d1d1d3 include examples bench 2>/dev/null |
-        tar -x -C "$scratch/0.3" 2>/dev/null; then
-        echo "The rows of the library need release 0.3, commit 5d1d1d3, in the git history" >&2
-        return
-    fi
+    [ -n "$only_seconds" ] || has_release || return 0
+    mkdir "$scratch/archives"
     for each in "${archives[@]}"; do
         echo "#include <compiled/$each.ipp>" > "$scratch/archives/$each.cpp"
     done
-    compile_rows clang++-16 -O0 "$rounds"
+    compile_rows clang++ -O0 "$rounds"
     compile_rows g++ -O2 1 # a round takes a quarter of an hour
     [ -n "$only_seconds" ] || run_rows
 }

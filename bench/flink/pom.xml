@@ -8,7 +8,7 @@
   <version>0</version>
   <properties>
     <flink.version>2.2.0</flink.version>
-    <maven.compiler.release>17</maven.compiler.release>
+    <maven.compiler.release>25</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
   </properties>
   <dependencies>

@@ -27,10 +27,8 @@ inline gossip::config config_of(std::size_t node, std::size_t nodes) {
     return settings;
 }
 
-/// Release 0.5 has no such option.
-template <class Config>
-Config with_compression(Config settings) {
-    if constexpr (requires { settings.compression; }) settings.compression = true;
+inline gossip::config with_compression(gossip::config settings) {
+    settings.compression = true;
     return settings;
 }
 

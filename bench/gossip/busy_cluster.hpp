@@ -17,15 +17,15 @@
 #include <string>
 #include <vector>
 
-// What the matrix of scenes does not measure, beside release 0.5: instructions, and long runs on
+// What the matrix of scenes does not measure, beside release 0.9: instructions, and long runs on
 // slow uplinks. See scenario/main.cpp.
 namespace joinery::bench::gossiping::busy_cluster {
 
-enum class release : std::uint8_t { current, of_0_5 };
+enum class release : std::uint8_t { current, of_0_9 };
 
 inline std::vector<std::string> command_of(release which, const std::string& arguments) {
     const auto self = std::filesystem::read_symlink("/proc/self/exe");
-    const std::string suffix = which == release::current ? "_scenario" : "_scenario_0_5";
+    const std::string suffix = which == release::current ? "_scenario" : "_scenario_0_9";
     std::istringstream text(arguments);
     std::vector<std::string> words{self.string() + suffix};
     words.insert(words.end(), std::istream_iterator<std::string>(text), {});
@@ -80,23 +80,23 @@ inline void add_row(rows& into, const std::string& name, const std::string& unit
     });
 }
 
-inline double over_0_5(const std::function<double(release)>& measure) {
-    const double current = measure(release::current), former = measure(release::of_0_5);
-    std::printf("  %.4g, release 0.5 %.4g\n", current, former);
+inline double over_0_9(const std::function<double(release)>& measure) {
+    const double current = measure(release::current), former = measure(release::of_0_9);
+    std::printf("  %.4g, release 0.9 %.4g\n", current, former);
     return current / former;
 }
 
 inline void costs(rows& into) {
     const auto counted = [](const char* arguments, int phase) {
         return [=] {
-            return over_0_5([=](release which) { return instructions(which, arguments, phase); });
+            return over_0_9([=](release which) { return instructions(which, arguments, phase); });
         };
     };
-    add_row(into, "instructions of a burst, over 0.5's", "x", aim{0.8, 0.4},
+    add_row(into, "instructions of a burst, over 0.9's", "x", aim{1.05, 1},
             counted("bulk nodes=4", 1));
-    add_row(into, "instructions of a join, over 0.5's", "x", aim{0.45, 0.3},
+    add_row(into, "instructions of a join, over 0.9's", "x", aim{1.05, 1},
             counted("bulk nodes=4", 2));
-    add_row(into, "instructions of a join of a replica with a struct, over 0.5's", "x", {},
+    add_row(into, "instructions of a join of a replica with a struct, over 0.9's", "x", {},
             counted("replica-join", 1));
 }
 
@@ -117,15 +117,15 @@ inline double highest_rate(release which) {
 }
 
 inline void weak_members(rows& into) {
-    add_row(into, "simulated, the root has a tenth of the uplink: the others' p99 over 0.5's", "x",
-            aim{1.2, 0.5}, [] {
+    add_row(into, "simulated, the root has a tenth of the uplink: the others' p99 over 0.9's", "x",
+            aim{1.2, 1}, [] {
                 const std::string arguments =
                     "data=1 uplink=300000 seconds=120 slow=" + root_of("data=1");
-                return over_0_5([&](release which) { return steady_run(which, arguments).p99_ms; });
+                return over_0_9([&](release which) { return steady_run(which, arguments).p99_ms; });
             });
     add_row(
-        into, "simulated, equal uplinks: highest steady rate over 0.5's", "x", aim{0.95, 2},
-        [] { return over_0_5(highest_rate); }, better::more);
+        into, "simulated, equal uplinks: highest steady rate over 0.9's", "x", aim{0.95, 1},
+        [] { return over_0_9(highest_rate); }, better::more);
 }
 
 inline void all(rows& into) {

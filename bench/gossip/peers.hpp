@@ -64,7 +64,7 @@ inline void write_updates(const std::filesystem::path& path, const std::string& 
     replicas::require(static_cast<bool>(file.flush()), "cannot write the updates");
 }
 
-/// Runs the driver of "joinery", "joinery 0.5" or a peer, in a network namespace of its own.
+/// Runs the driver of "joinery", "joinery 0.9" or a peer, in a network namespace of its own.
 inline std::optional<drive> run_driver(const std::string& library, const std::string& scenario,
                                        std::size_t nodes, data_kind kind) try {
     const auto self = std::filesystem::read_symlink("/proc/self/exe");
@@ -77,8 +77,8 @@ inline std::optional<drive> run_driver(const std::string& library, const std::st
         "sh"};
     if (library == "joinery")
         words.insert(words.end(), {self.string() + "_scenario", "--drive"});
-    else if (library == "joinery 0.5")
-        words.insert(words.end(), {self.string() + "_scenario_0_5", "--drive"});
+    else if (library == "joinery 0.9")
+        words.insert(words.end(), {self.string() + "_scenario_0_9", "--drive"});
     else
         words.push_back(self.parent_path() / "../peers/bin" / library);
     replicas::processes started;
@@ -237,17 +237,17 @@ inline void fifty_nodes(rows& into, data_kind kind) {
 }
 
 inline void beside_release(rows& into, std::size_t nodes, aim to) {
-    series cpu{"sockets, " + std::to_string(nodes) + " nodes: CPU time over 0.5's", "x", to};
+    series cpu{"sockets, " + std::to_string(nodes) + " nodes: CPU time over 0.9's", "x", to};
     in_rounds(into, {&cpu}, [&] {
         const auto current = cost_of_spreading("joinery", nodes, data_kind::numbered);
-        const auto former = cost_of_spreading("joinery 0.5", nodes, data_kind::numbered);
+        const auto former = cost_of_spreading("joinery 0.9", nodes, data_kind::numbered);
         if (current && former) cpu.values.push_back(current->cpu_seconds / former->cpu_seconds);
     });
 }
 
 inline void beside_peers(rows& into) {
-    beside_release(into, 10, {0.85, 0.4});
-    beside_release(into, 50, {0.75, 0.4});
+    beside_release(into, 10, {1.1, 1});
+    beside_release(into, 50, {1.1, 1});
     for (const data_kind kind : data_kinds) {
         many_keys(into, kind);
         ten_nodes(into, kind);

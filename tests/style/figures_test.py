@@ -27,7 +27,7 @@ def literals():
                 found.update(re.split(r"\$?\{.*?\}|\|?\$\w+", text))
     scenes = (ROOT / "tests/gossip/support/matrix/scenes.txt").read_text(encoding="utf-8")
     found.update(re.findall(r"^\w\S*", scenes, re.MULTILINE))
-    compilers = {"clang++-16 -O0", "g++ -O2", "clang++-16", "g++"}
+    compilers = {"clang++ -O0", "g++ -O2", "clang++", "g++"}
     return {each for each in found if len(each) > 1 or each == " "} | compilers
 
 

@@ -63,7 +63,7 @@ class Run:
     statistics: dict[str, float]
 
     @staticmethod
-    def from_json(data: dict[str, Any]) -> "Run":
+    def from_json(data: dict[str, Any]) -> Run:
         latencies = {name: Counter(dict(pairs)) for name, pairs in data["latencies"].items()}
         return Run(data["totals"], latencies, data["statistics"])
 

@@ -15,7 +15,7 @@ from comparison import Run
 # Paths are relative to the checkout, which is the working directory.
 SOURCES = Path("bench/gossip/matrix")
 BUILD = Path("build/matrix")
-COMMITS = {"0.5": "1e6d69e7", "0.6": "c20d7678", "0.7": "021e3209", "0.8": "3d164b33"}
+COMMITS = {"0.9": "630aeaba"}
 
 
 class UsageError(Exception):
@@ -49,8 +49,8 @@ def headers_of(release: str) -> Path:
         .strip()
     )
     output_of(
-        ["git", "merge-base", "--is-ancestor", COMMITS["0.5"], commit],
-        f"{release} is older than 0.5",
+        ["git", "merge-base", "--is-ancestor", COMMITS["0.9"], commit],
+        f"{release} is older than 0.9",
     )
     headers = BUILD / f"include-{commit[:12]}"
     if not headers.exists():
@@ -63,7 +63,7 @@ def headers_of(release: str) -> Path:
 
 def build(title: str, source: str, options: list[str], link_options: list[str]) -> Path:
     """Compiles unless it has compiled the same text before. Assertions are on."""
-    compiler = os.environ.get("CXX") or ("clang++-16" if shutil.which("clang++-16") else "c++")
+    compiler = os.environ.get("CXX") or ("scripts/clang++" if shutil.which("clang++-22") else "g++")
     command = [compiler, "-std=c++23", "-O2", *options, str(SOURCES / source)]
     failure = f"cannot compile {title}"
     text = output_of([*command, "-E", "-P"], failure)

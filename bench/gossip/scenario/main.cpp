@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // Plays one simulated scenario and prints a line of figures. It is built twice: with the headers of
-// this checkout, and with those of release 0.5. ../busy_cluster.hpp makes rows of the figures.
+// this checkout, and with those of release 0.9. ../busy_cluster.hpp makes rows of the figures.
 // It is also a driver, for the CPU time on sockets.
 #include "../../../tests/gossip/support/replica_cluster.hpp"
 #include "../driver.hpp"
@@ -111,7 +111,7 @@ struct directory {
 /// One phase: a replica of a struct joins another, and stores what it gets.
 void replica_join(const arguments& given) {
     gossip_test::replica_cluster<gossip::replica<directory>> all;
-    all.configure = [](gossip::config& settings) { settings = with_compression(settings); };
+    all.configure = [](gossip::config& settings) { settings.compression = true; };
     all.add(1);
     update_source source(data_of(given), 1, 3);
     for (std::uint64_t number = 1; number <= bulk_keys; ++number) {
