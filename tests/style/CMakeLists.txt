@@ -88,13 +88,12 @@ list(FILTER typed EXCLUDE REGEX "/test[/.]|^examples/[0-9]+_[a-z_]+[.]py$")
 list(REMOVE_ITEM typed
   bench/flink/inside.py bench/flink/main.py bench/flink/nexmark.py bench/flink/sales.py
   scripts/joinery-gdb.py)
-find_program(JOINERY_MYPY mypy)
-mark_as_advanced(JOINERY_MYPY)
-if(JOINERY_MYPY)
-  add_test(NAME style.types COMMAND "${JOINERY_MYPY}" --strict --cache-dir=/dev/null
+set(mypy "${PROJECT_SOURCE_DIR}/build/mypy")
+if(EXISTS "${mypy}/bin/mypy")
+  add_test(NAME style.types COMMAND "${mypy}/bin/mypy" --strict --cache-dir=/dev/null
     --scripts-are-modules ${typed} conanfile.py scripts/chart scripts/diagrams scripts/flink-cluster
     WORKING_DIRECTORY "${PROJECT_SOURCE_DIR}")
-  set_tests_properties(style.types PROPERTIES LABELS style)
+  set_tests_properties(style.types PROPERTIES LABELS style ENVIRONMENT "PYTHONPATH=${mypy}")
 elseif(JOINERY_ALL_TESTS)
   joinery_skip(style.types "it needs mypy: scripts/setup --examples")
 endif()

@@ -4,8 +4,8 @@
 # Prints the files that differ from the last release, or from a commit that clang-tidy has passed,
 # untracked ones too. Fails if git cannot tell, as in a shallow clone; the caller then checks all.
 set -e
-last_release=d2cf4fb0
-last_linted=d2cf4fb0
+last_release=630aeaba
+last_linted=630aeaba
 
 base=$last_release
 if [ "$1" = --since-lint ]; then base=$last_linted; fi

@@ -81,6 +81,10 @@ if(NOT jobs)
   execute_process(COMMAND "${SOURCE}/scripts/jobs" OUTPUT_VARIABLE jobs
     OUTPUT_STRIP_TRAILING_WHITESPACE)
 endif()
+# As in scripts/clang++: the standard library of the g++ on the path.
+execute_process(COMMAND g++ -print-libgcc-file-name OUTPUT_VARIABLE libgcc
+  OUTPUT_STRIP_TRAILING_WHITESPACE COMMAND_ERROR_IS_FATAL ANY)
+cmake_path(GET libgcc PARENT_PATH gcc_folder)
 # A changed file may need an unchanged neighbour to compile. Then its whole unit is read.
 set(lint [[
   tidy=$1 folder=$2 unit=$3
@@ -95,6 +99,7 @@ execute_process(
   COMMAND xargs -a "${BUILD}/tidy/files.txt" -P ${jobs} -I{}
     sh -c "${lint}" lint "${CLANG_TIDY}" "${BUILD}/tidy" {} --quiet
     "--config-file=${SOURCE}/.clang-tidy" "--header-filter=/(${filter})$" -- -std=c++23
+    "--gcc-install-dir=${gcc_folder}"
     -Iinclude -Itests/style/tidy -Itests -Wno-overloaded-shift-op-parentheses -DASIO_STANDALONE
     -DJOINERY_COMPILED
     "-DNATS_SERVER_PROGRAM=\"\"" -Wno-return-type # in a namespace, main() is any function

@@ -12,7 +12,6 @@ import time
 from collections.abc import Callable
 from contextlib import ExitStack, closing
 from pathlib import Path
-from typing import Generic, TypeVar
 
 PATIENCE_SECONDS = 120
 
@@ -35,10 +34,7 @@ class Process:
         """Takes in what it has printed."""
 
 
-P = TypeVar("P", bound=Process)
-
-
-class Processes(Generic[P]):
+class Processes[P: Process]:
     def __init__(self, databases: list[Path]) -> None:
         self.databases = databases  # of SQLite, which they share
         self.started: list[P] = []
