@@ -246,11 +246,9 @@ groups:
         annotations:
           summary: "A job has not committed within its timeout: {{ $labels.event }}"
           runbook: docs/checkpointer/runbook.md#a-job-does-not-commit
-      # Workers of release 0.5 have only the time of the last commit.
       - alert: JoineryCheckpointsStalled
         expr: >-
-          time() - (max by (job) (joinery_checkpointer_progress_timestamp_seconds)
-          or max by (job) (joinery_checkpointer_commit_timestamp_seconds))
+          time() - max by (job) (joinery_checkpointer_progress_timestamp_seconds)
           > 2 * max by (job) (joinery_checkpointer_interval_seconds
           + joinery_checkpointer_epoch_duration_seconds) + 120
           unless on (job) joinery_checkpointer_phase{phase="finished"}

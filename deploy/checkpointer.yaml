@@ -57,7 +57,7 @@ spec:
             matchLabels: {app: joinery-workers}
       containers:
         - name: worker
-          image: joinery-worker:0.9 # yours, with your store's address and credentials
+          image: joinery-worker:1.0 # yours, with your store's address and credentials
           env:
             - name: JOINERY_HOST_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}

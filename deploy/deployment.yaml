@@ -65,7 +65,7 @@ spec:
             matchLabels: {app: joinery}
       containers:
         - name: service
-          image: joinery-service:0.9 # yours: it needs the program, libsodium and `sleep`
+          image: joinery-service:1.0 # yours: it needs the program, libsodium and `sleep`
           command: [/usr/local/bin/service, --http, "0.0.0.0:8080"]
           env:
             - name: MALLOC_ARENA_MAX

@@ -686,27 +686,27 @@ tests:
   - name: JoineryCheckpointsStalled
     interval: 1m
     input_series:
-      - series: joinery_checkpointer_commit_timestamp_seconds{job="joinery"}
+      - series: joinery_checkpointer_progress_timestamp_seconds{job="joinery"}
         values: 0+60x5 300x9 960+60x14
       - series: joinery_checkpointer_interval_seconds{job="joinery"}
         values: 1x30
       - series: joinery_checkpointer_epoch_duration_seconds{job="joinery"}
         values: 0x30
-      - series: joinery_checkpointer_commit_timestamp_seconds{job="joinery",instance="cut off"}
+      - series: joinery_checkpointer_progress_timestamp_seconds{job="joinery",instance="cut off"}
         values: 0x30
-      - series: joinery_checkpointer_commit_timestamp_seconds{job="joinery-hourly"}
+      - series: joinery_checkpointer_progress_timestamp_seconds{job="joinery-hourly"}
         values: 1x30
       - series: joinery_checkpointer_interval_seconds{job="joinery-hourly"}
         values: 3600x30
       - series: joinery_checkpointer_epoch_duration_seconds{job="joinery-hourly"}
         values: 0x30
-      - series: joinery_checkpointer_commit_timestamp_seconds{job="joinery-large"}
+      - series: joinery_checkpointer_progress_timestamp_seconds{job="joinery-large"}
         values: 1x30
       - series: joinery_checkpointer_interval_seconds{job="joinery-large"}
         values: 1x30
       - series: joinery_checkpointer_epoch_duration_seconds{job="joinery-large"}
         values: 900x30
-      - series: joinery_checkpointer_commit_timestamp_seconds{job="joinery-done"}
+      - series: joinery_checkpointer_progress_timestamp_seconds{job="joinery-done"}
         values: 1x30
       - series: joinery_checkpointer_interval_seconds{job="joinery-done"}
         values: 1x30
