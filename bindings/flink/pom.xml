@@ -5,7 +5,7 @@
   <modelVersion>4.0.0</modelVersion>
   <groupId>joinery</groupId>
   <artifactId>joinery-flink</artifactId>
-  <version>0.9.0</version>
+  <version>1.0.0</version>
   <name>Joinery for Flink</name>
   <description>Runs a C++ job of Joinery as an operator of Apache Flink.</description>
   <licenses>
@@ -15,6 +15,7 @@
   </licenses>
   <properties>
     <flink.version>2.2.0</flink.version>
+    <!-- Flink's clusters run Java 17, which cannot load a jar for a later version. -->
     <maven.compiler.release>17</maven.compiler.release>
     <maven.test.skip>true</maven.test.skip>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
