@@ -163,7 +163,8 @@ public:
     received receive(const sequence_store& theirs, const causal_context& seen,
                      const causal_context& their_seen, report* found) {
         received made;
-        if (seen.empty()) {
+        // In a map, a value that has elements can have an empty context.
+        if (seen.empty() && dot_count() == 0) {
             *this = theirs;
             made.changed = dot_count() != 0;
             return made;
