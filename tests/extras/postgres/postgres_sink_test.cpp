@@ -13,12 +13,15 @@
 
 #include <extras/job_archive.hpp>
 #include <extras/postgres/postgres.hpp>
+#include <extras/postgres/postgres_lock_store.hpp>
 #include <extras/postgres/postgres_sink.hpp>
+#include <extras/postgres/postgres_snapshot.hpp>
 
 #include <chrono>
 #include <csignal>
 #include <cstddef>
 #include <cstdint>
+#include <cstdlib>
 #include <iostream>
 #include <limits>
 #include <optional>
@@ -87,6 +90,23 @@ struct database {
 };
 
 } // namespace
+
+TEST_CASE("with a root certificate, no client of PostgreSQL logs in without TLS") {
+    if (!extras_test::has_postgres()) return;
+    const database its;
+    const auto check = [](const std::string& where) {
+        const doctest::Contains refusal("does not support SSL");
+        CHECK_THROWS_WITH(postgres_sink(where).read_key({}), refusal);
+        CHECK_THROWS_WITH(extras::postgres_lock_store{where}, refusal);
+        CHECK_THROWS_WITH(extras::postgres_snapshot(where).take(), refusal);
+        CHECK_THROWS_WITH(extras::postgres(where).get("key", {.timeout = 20s}), refusal);
+    };
+    check(its.where + " sslrootcert=ca.pem");
+    ::setenv("PGSSLROOTCERT", "ca.pem", 1);
+    check(its.where);
+    CHECK_NOTHROW(extras::postgres_lock_store{its.where + " sslmode=disable"});
+    ::unsetenv("PGSSLROOTCERT");
+}
 
 TEST_CASE("PostgreSQL is a live sink, also for two rivals") {
     if (!extras_test::has_postgres()) return;

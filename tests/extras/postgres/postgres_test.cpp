@@ -9,6 +9,8 @@
 #include "postgres_server.hpp"
 
 #include <extras/postgres/postgres.hpp>
+#include <extras/postgres/postgres_sink.hpp>
+#include <extras/postgres/postgres_snapshot.hpp>
 
 #include <atomic>
 #include <chrono>
@@ -520,6 +522,17 @@ TEST_CASE("TLS is verified, and a password rotates under load") {
                           "pg_stat_activity USING (pid) WHERE usename = 'app'") == "TLSv1.3");
     }
     CHECK(db.apply({{"rotated", "last"}}, 60s).ok());
+
+    // This stands for pg_dump, and keeps its arguments.
+    extras::postgres_sink(where("db.test")).read_key({});
+    extras::postgres_snapshot snapshot(where("db.test"), {},
+                                       {"sh", "-c", "echo \"$@\" >" + data + "/arguments"});
+    snapshot.take();
+    snapshot.save(data + "/dump");
+    std::string arguments;
+    std::getline(std::ifstream(data + "/arguments"), arguments);
+    has(arguments, "sslmode='verify-full'");
+    has(arguments, "ssl_min_protocol_version='TLSv1.3'");
 
     configure(server, "ssl_max_protocol_version", "TLSv1.2");
     CHECK(!postgres(where("db.test")).get("k", {.timeout = 300ms}).ok());

@@ -8,7 +8,6 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <cstdlib>
 #include <deque>
 #include <exception>
 #include <map>
@@ -45,17 +44,6 @@ public:
 
     postgres_cluster(const std::string& where, const std::string& password_file) try {
         postgres_hosts all(where);
-        const auto given = [&](const char* key, const char* variable) -> std::string {
-            const char* const found = std::getenv(variable);
-            return all.has(key) || found == nullptr ? all.get(key) : found;
-        };
-        if (given("sslmode", "PGSSLMODE").empty() && !given("sslrootcert", "PGSSLROOTCERT").empty())
-            all.set("sslmode", "verify-full");
-        // Not with `prefer`, which would answer TLS 1.2 with plain text.
-        if (const auto mode = given("sslmode", "PGSSLMODE");
-            (mode == "require" || mode.starts_with("verify")) &&
-            given("ssl_min_protocol_version", "PGSSLMINPROTOCOLVERSION").empty())
-            all.set("ssl_min_protocol_version", "TLSv1.3");
         all.set("target_session_attrs", "any");
         for (postgres_hosts& each : all.split())
             hosts.push_back(std::make_unique<host>(std::move(each), password_file));

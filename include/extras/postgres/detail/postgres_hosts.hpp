@@ -27,6 +27,7 @@ public:
         // libpq's own message quotes the string, password included.
         if (!take(PQconninfoParse(where.c_str(), nullptr)))
             throw std::runtime_error("cannot connect: the connection string is malformed");
+        set_tls_defaults();
         if (const auto scheme = where.find("://");
             where.starts_with("postgres") && scheme != npos) {
             // An @ in the query is text, but without a path libpq takes it for the end of a login.
@@ -107,6 +108,21 @@ public:
 
 private:
     static constexpr auto npos = std::string::npos;
+
+    /// libpq's own default, `prefer`, sends the password in plain text to a server without TLS.
+    void set_tls_defaults() {
+        const auto given = [&](const char* key, const char* variable) -> std::string {
+            const char* const found = std::getenv(variable);
+            return has(key) || found == nullptr ? get(key) : found;
+        };
+        if (given("sslmode", "PGSSLMODE").empty() && !given("sslrootcert", "PGSSLROOTCERT").empty())
+            set("sslmode", "verify-full");
+        // Not with `prefer`, which would answer TLS 1.2 with plain text.
+        if (const auto mode = given("sslmode", "PGSSLMODE");
+            (mode == "require" || mode.starts_with("verify")) &&
+            given("ssl_min_protocol_version", "PGSSLMINPROTOCOLVERSION").empty())
+            set("ssl_min_protocol_version", "TLSv1.3");
+    }
 
     // Of a started connection only what the environment or a service file says about hosts is
     // kept: a password file is to be read anew for each host and each attempt.
