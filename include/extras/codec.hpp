@@ -44,7 +44,7 @@ public:
 /// Invariant  what is encrypted opens only under the name that it was encoded with. Decoding n
 ///            bytes reserves at most 256 n for the result.
 struct codec {
-    stream::compressor compressor = stream::compressor(); // with {}, g++ 12 warns in callers
+    stream::compressor compressor = {};
     std::shared_ptr<key_ring> keys = {};
     std::size_t compress_from = 64; ///< shorter values stay uncompressed
 

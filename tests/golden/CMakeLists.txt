@@ -8,10 +8,6 @@ add_library(joinery_golden STATIC ${families})
 set_target_properties(joinery_golden PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0)
 target_link_libraries(joinery_golden PUBLIC joinery::joinery PRIVATE joinery_dev)
 
-# g++ 12 takes the empty value inside of an optional<optional<bool>> for uninitialised.
-if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-  set_source_files_properties(wire.cpp PROPERTIES COMPILE_OPTIONS -Wno-maybe-uninitialized)
-endif()
 if(JOINERY_FUZZ) # the decoders that the fuzz targets look into
   target_compile_options(joinery_golden PRIVATE -fsanitize=fuzzer-no-link)
 else()

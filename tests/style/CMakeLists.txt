@@ -20,7 +20,7 @@ if(JOINERY_SLOW_TESTS)
 endif()
 
 # The bugs of `scripts/mutate planted` still fit the headers, the pages' figures their rows, and
-# the links their pages. Extensions of the compiler stand under guards. A page's block does not
+# the links their pages. A page's block does not
 # mistake a name of the C library for its own.
 find_package(Python3 3.15 COMPONENTS Interpreter)
 if(Python3_FOUND)
@@ -30,17 +30,14 @@ if(Python3_FOUND)
     COMMAND "${Python3_EXECUTABLE}" -B "${CMAKE_CURRENT_SOURCE_DIR}/figures_test.py")
   add_test(NAME style.links
     COMMAND "${Python3_EXECUTABLE}" -B "${CMAKE_CURRENT_SOURCE_DIR}/links.py")
-  add_test(NAME style.extensions
-    COMMAND "${Python3_EXECUTABLE}" -B "${CMAKE_CURRENT_SOURCE_DIR}/extensions.py")
   add_test(NAME style.pasted_names COMMAND "${Python3_EXECUTABLE}" -B
     "${CMAKE_CURRENT_SOURCE_DIR}/pasted_names.py" "${CMAKE_CXX_COMPILER}")
-  set_tests_properties(style.planted style.figures style.links style.extensions style.pasted_names
+  set_tests_properties(style.planted style.figures style.links style.pasted_names
     PROPERTIES LABELS style)
 else()
   joinery_skip(style.planted "it needs Python 3.15")
   joinery_skip(style.figures "it needs Python 3.15")
   joinery_skip(style.links "it needs Python 3.15")
-  joinery_skip(style.extensions "it needs Python 3.15")
   joinery_skip(style.pasted_names "it needs Python 3.15")
 endif()
 

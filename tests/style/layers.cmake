@@ -2,8 +2,8 @@
 cmake_minimum_required(VERSION 4.4)
 # Every header below include/ belongs to a CMake target; headers include each other by relative
 # path; an include never runs up or sideways in the layers; detail/ is included by its own module
-# only, except for detail/shared/ and the builtins; a header has at most 500 lines, or 600 if it has
-# one class; a label of a comment begins its line.
+# only, except for detail/shared/; a header has at most 500 lines, or 600 if it has one class; a
+# label of a comment begins its line.
 set(below_containers containers)
 set(below_wire containers wire)
 set(below_crdt containers wire crdt)
@@ -15,7 +15,7 @@ set(below_coordination containers wire gossip coordination)
 set(below_shards containers wire crdt storage gossip shards)
 set(below_extras containers wire crdt merkle storage gossip stream coordination shards extras)
 set(below_testing containers wire crdt merkle storage gossip stream coordination testing)
-set(below_all joinery_version.hpp containers/detail/builtins.hpp)
+set(below_all joinery_version.hpp)
 set(modules containers wire crdt merkle storage gossip stream coordination shards extras testing)
 
 # The subjects of extras/ are layers too. Its README has them in order, with their public headers.

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "../../containers/column.hpp"
-#include "../../containers/detail/builtins.hpp"
+#include "../../containers/prefetch.hpp"
 #include "../../wire/hash.hpp"
 #include "cell.hpp"
 
@@ -33,8 +33,8 @@ inline std::size_t guess(const leaf& records, std::uint64_t position, unsigned d
 }
 
 inline void prefetch(const record* at) {
-    containers::detail::prefetch_for_write(at);
-    containers::detail::side_effect();
+    containers::prefetch_for_write(at);
+    containers::side_effect();
 }
 
 /// An insertion moves all records behind its place.

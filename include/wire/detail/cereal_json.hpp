@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-// <cereal/archives/json.hpp>, also for compilers that refuse RapidJSON 1.1.0, which Debian's cereal
+// <cereal/archives/json.hpp>, although g++ and clang refuse RapidJSON 1.1.0, which Debian's cereal
 // uses. Its GenericStringRef<CharType>::operator= assigns to a `const SizeType`. Nothing calls it,
-// but g++ 14 and clang 19 check it without an instantiation, since that type depends on no template
+// but both compilers check it without an instantiation, since that type depends on no template
 // parameter. So document.h is read with SizeType spelt as the same type that depends on CharType.
 
-#if !defined(RAPIDJSON_DOCUMENT_H_) && !__has_include(<cereal/external/rapidjson/document.h>) && \
-    (__GNUC__ >= 14 || (defined(__clang__) && __clang_major__ >= 17))
+#if !defined(RAPIDJSON_DOCUMENT_H_) && !__has_include(<cereal/external/rapidjson/document.h>)
 
 #include <iterator>
 #include <limits>

@@ -3,7 +3,6 @@
 
 #include "../../../containers/aside.hpp"
 #include "../../../containers/column.hpp"
-#include "../../../containers/detail/builtins.hpp"
 #include "../../../containers/prefetch.hpp"
 #include "../value/element_hash.hpp"
 
@@ -83,8 +82,7 @@ private:
         for (std::size_t way = 0; way < ways; ++way) {
             Entry* const hinted = in[home ^ way];
             if (hinted == nullptr) return nullptr;
-            containers::detail::prefetch(reinterpret_cast<const char*>(hinted + 1) -
-                                         1); // its value's end
+            containers::prefetch(reinterpret_cast<const char*>(hinted + 1) - 1); // its value's end
             if (hinted->first == key) return hinted;
         }
         return nullptr;

@@ -2,7 +2,6 @@
 #pragma once
 
 #include "../../../containers/column.hpp"
-#include "../../../containers/detail/builtins.hpp"
 #include "../../../containers/prefetch.hpp"
 #include "dot_pass.hpp"
 #include "dot_store.hpp"
@@ -140,8 +139,8 @@ private:
         containers::column<std::optional<boxed<map_entry<K, S>>>> entries(columns.keys.size());
         for (std::size_t i = 0; i < dots.size(); ++i) {
             if (i + 2 * ahead < dots.size()) {
-                containers::detail::prefetch(&entries[key_of[i + 2 * ahead]]);
-                containers::detail::prefetch(&columns.keys[key_of[i + 2 * ahead]]);
+                containers::prefetch(&entries[key_of[i + 2 * ahead]]);
+                containers::prefetch(&columns.keys[key_of[i + 2 * ahead]]);
                 detail::prefetch_key(columns.keys[key_of[i + ahead]]);
                 if (const std::size_t soon = key_of[i + ahead / 2]; !entries[soon])
                     loaded.hints_.prefetch(columns.keys[soon]);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../../containers/detail/builtins.hpp"
+#include "../../../containers/prefetch.hpp"
 #include "compare_keys.hpp"
 
 #include <cstddef>
@@ -91,8 +91,7 @@ private:
         }
         if (const auto& chunks = twigs[twig_].chunks; chunk_ + 1 < chunks.size()) {
             const auto* const next = reinterpret_cast<const char*>(chunks[chunk_ + 1].data());
-            for (std::size_t line = 0; line < 8; ++line)
-                containers::detail::prefetch(next + 64 * line);
+            for (std::size_t line = 0; line < 8; ++line) containers::prefetch(next + 64 * line);
         }
         enter(0);
     }

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "../../../containers/aside.hpp"
-#include "../../../containers/detail/builtins.hpp"
+#include "../../../containers/prefetch.hpp"
 #include "chunk_slot.hpp"
 #include "compare_keys.hpp"
 
@@ -84,13 +84,13 @@ private:
 /// elsewhere, and loading those of all slots takes longer still, so three are loaded at a time.
 template <class Slot>
 std::size_t place_of_string(const Slot* first, std::size_t n, const std::string& key) {
-    for (std::size_t i = 0; i < n; ++i) containers::detail::prefetch(&*first[i]);
+    for (std::size_t i = 0; i < n; ++i) containers::prefetch(&*first[i]);
     std::size_t from = 0;
     for (bool fetches = true; n != 0; fetches = !fetches) {
         const std::size_t half = n / 2;
         if (fetches)
             for (const std::size_t at : {half, half / 2, (half + n) / 2})
-                containers::detail::prefetch((*first[from + at]).first.data());
+                containers::prefetch((*first[from + at]).first.data());
         const bool goes_on = key_less((*first[from + half]).first, key);
         from = goes_on ? from + half + 1 : from;
         n = goes_on ? n - half - 1 : half;

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../../containers/detail/builtins.hpp"
 #include "../../../containers/prefetch.hpp"
 #include "chunk_head.hpp"
 #include "chunk_slot.hpp"
@@ -134,8 +133,7 @@ private:
         const std::size_t twig = part_of(in.tree_->firsts.data(), in.tree_->firsts.size(), key);
         if constexpr (group >= Map::twig_room) return {twig, 0, 0};
         const heads& all = in.tree_->twigs[twig].firsts;
-        for (std::size_t i = group; i < all.size(); i += group)
-            containers::detail::prefetch(&all[i]);
+        for (std::size_t i = group; i < all.size(); i += group) containers::prefetch(&all[i]);
         const std::size_t groups = (all.size() - 1) / group + 1;
         const std::size_t first = group * part_of(all.data(), groups, key, group);
         prefetch_group(all, first);
@@ -154,7 +152,7 @@ private:
     }
     [[gnu::always_inline]] static void prefetch_group(const auto& all, std::size_t first) {
         for (std::size_t i = 0; i < group; ++i)
-            containers::detail::prefetch(&all[(std::min)(first + i, all.size() - 1)]);
+            containers::prefetch(&all[(std::min)(first + i, all.size() - 1)]);
     }
 
     [[gnu::always_inline]] static spot find_among(const slot* first, std::size_t n, place at,

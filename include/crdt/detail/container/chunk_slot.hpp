@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../../containers/detail/builtins.hpp"
+#include "../../../containers/prefetch.hpp"
 
 #include <cstddef>
 #include <memory>
@@ -29,7 +29,7 @@ bool is_on_heap([[maybe_unused]] const K& key) {
 /// Prefetches the characters of a key that is a string.
 template <class K>
 [[gnu::always_inline]] inline void prefetch_key([[maybe_unused]] const K& key) {
-    if constexpr (std::is_same_v<K, std::string>) containers::detail::prefetch(key.data());
+    if constexpr (std::is_same_v<K, std::string>) containers::prefetch(key.data());
 }
 
 /// Prefetches what an entry points to, as far as that is known.
@@ -80,12 +80,11 @@ using chunk_slot = std::conditional_t<std::is_nothrow_move_constructible_v<T> &&
 /// Prefetches what a search in n slots looks at first, so that those cache misses overlap.
 template <class Slot>
 [[gnu::always_inline]] inline void prefetch_slots(const Slot* first, std::size_t n) {
-    for (std::size_t eighth = 1; eighth < 8; ++eighth)
-        containers::detail::prefetch(first + n * eighth / 8);
+    for (std::size_t eighth = 1; eighth < 8; ++eighth) containers::prefetch(first + n * eighth / 8);
 }
 template <class T>
 [[gnu::always_inline]] inline void prefetch_slots(const boxed<T>* first, std::size_t n) {
-    for (std::size_t i = 0; i < n; ++i) containers::detail::prefetch(&*first[i]);
+    for (std::size_t i = 0; i < n; ++i) containers::prefetch(&*first[i]);
 }
 
 } // namespace joinery::crdt::detail

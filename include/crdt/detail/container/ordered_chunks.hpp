@@ -234,12 +234,10 @@ private:
         return entries < ChunkRoom * 3 / 4 ? ChunkRoom * 3 / 4 : ChunkRoom;
     }
 
-    const slot* first_of(std::size_t t, std::size_t c) const {
-        if (tree_) return tree_->twigs[t].chunks[c].data();
-        return lone_ ? &*lone_ : flat_.data();
-    }
-    slot* first_of(std::size_t t, std::size_t c) {
-        return const_cast<slot*>(std::as_const(*this).first_of(t, c));
+    template <class Self>
+    auto first_of(this Self& self, std::size_t t, std::size_t c) -> decltype(self.flat_.data()) {
+        if (self.tree_) return self.tree_->twigs[t].chunks[c].data();
+        return self.lone_ ? &*self.lone_ : self.flat_.data();
     }
     std::size_t size_of(std::size_t t, std::size_t c) const {
         if (tree_) return tree_->twigs[t].chunks[c].size();

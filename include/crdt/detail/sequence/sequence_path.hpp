@@ -129,13 +129,8 @@ public:
         : last_(bunch_block::make(1)->add(above, how)) {}
     bunch_path(const bunch_path& other) noexcept : bunch_path(other.last_) {}
     bunch_path(bunch_path&& other) noexcept : last_(std::exchange(other.last_, nullptr)) {}
-    // Not by value and swap: for `x = {}` in a template, clang 16 never destroys the parameter.
-    bunch_path& operator=(const bunch_path& other) noexcept {
-        if (this != &other) *this = bunch_path(other);
-        return *this;
-    }
-    bunch_path& operator=(bunch_path&& other) noexcept {
-        bunch_block::leave(std::exchange(last_, std::exchange(other.last_, nullptr)));
+    bunch_path& operator=(bunch_path other) noexcept {
+        std::swap(last_, other.last_);
         return *this;
     }
     ~bunch_path() { bunch_block::leave(last_); }

@@ -13,7 +13,7 @@
 
 namespace joinery::crdt::detail {
 
-/// One dot and its element, or nothing. Not an optional: g++ 12 takes that for uninitialised.
+/// One dot and its element, or nothing. A move leaves nothing behind.
 template <class T>
 struct lone_element {
     dot first;

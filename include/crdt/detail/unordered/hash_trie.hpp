@@ -2,7 +2,7 @@
 #pragma once
 
 #include "../../../containers/column.hpp"
-#include "../../../containers/detail/builtins.hpp"
+#include "../../../containers/prefetch.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -25,7 +25,7 @@ public:
     }
     [[gnu::always_inline]] void prefetch(std::uint32_t hash) const {
         const auto& cells = leaf_of(hash).cells_;
-        if (!cells.empty()) containers::detail::prefetch(&cells[hash & (cells.size() - 1)]);
+        if (!cells.empty()) containers::prefetch(&cells[hash & (cells.size() - 1)]);
     }
     /// False, and no change, if the hash is present.
     bool insert(std::uint32_t hash, std::uint32_t number) {

@@ -37,11 +37,11 @@ public:
     /// Changes whenever a member comes to be live, is so no more, or has moved.
     std::uint64_t changes() const { return changes_; }
 
-    member* find(member_id number) {
-        const auto at = all_.find(number);
-        return at == all_.end() ? nullptr : &at->second;
+    /// The member, or null.
+    auto* find(this auto& self, member_id number) {
+        const auto at = self.all_.find(number);
+        return at == self.all_.end() ? nullptr : &at->second;
     }
-    const member* find(member_id number) const { return const_cast<roster*>(this)->find(number); }
     member* find(std::uint64_t run, std::string_view address) {
         for (auto at = runs_.lower_bound({run, 0}); at != runs_.end() && at->first == run; ++at)
             if (member& each = all_.at(at->second); each.known.address == address) return &each;

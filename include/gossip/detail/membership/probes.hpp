@@ -77,13 +77,11 @@ private:
         time_point deadline;
         unsigned helpers;
     };
-    const probe* find(member_id whom) const {
-        const auto at = std::find_if(all_.begin(), all_.end(),
+    template <class Self>
+    auto find(this Self& self, member_id whom) -> decltype(self.all_.data()) {
+        const auto at = std::find_if(self.all_.begin(), self.all_.end(),
                                      [&](const probe& each) { return each.whom == whom; });
-        return at == all_.end() ? nullptr : &*at;
-    }
-    probe* find(member_id whom) {
-        return const_cast<probe*>(static_cast<const probes*>(this)->find(whom));
+        return at == self.all_.end() ? nullptr : &*at;
     }
 
     containers::column<probe> all_;

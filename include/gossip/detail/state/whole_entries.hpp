@@ -75,8 +75,7 @@ private:
         if (asked.size() > 1) {
             const std::size_t parts = 2 + bytes / limits.datagram * 9 / 8;
             const std::size_t groups = parts > max_groups ? 1 + parts / max_groups : parts;
-            // No initializer_list: clang 16 cannot instantiate one under -fpch-codegen.
-            std::size_t left = (std::min)((std::min)(groups, max_groups), asked.size());
+            std::size_t left = (std::min)({groups, max_groups, asked.size()});
             while (left > 0 && work.is_left()) {
                 const std::size_t count = asked.size() / left--;
                 answer(found, asked.first(count), work);

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../../containers/detail/builtins.hpp"
-
 #include <array>
 #include <cstddef>
 #include <string_view>
@@ -16,23 +14,15 @@ namespace detail {
 /// The name of an enumerator as the compiler spells it in the signature of enumerator(); empty for
 /// a value without a name, which is spelled as a cast.
 constexpr std::string_view enumerator_in(std::string_view text) {
-    constexpr auto none = std::string_view::npos;
-    if (const auto value = text.find("Value = "); value != none) {
-        text = text.substr(value + 8);
-        text = text.substr(0, text.find_first_of(";]"));
-    } else if (const auto name = text.find("enumerator<"); name != none) { // MSVC
-        text = text.substr(name + 11);
-        text = text.substr(0, text.rfind('>'));
-    } else {
-        return {};
-    }
+    text = text.substr(text.find("Value = ") + 8);
+    text = text.substr(0, text.find_first_of(";]"));
     if (text.starts_with('(')) return {};
     return text.substr(text.rfind(':') + 1);
 }
 
 template <auto Value>
 constexpr std::string_view enumerator() {
-    return enumerator_in(JOINERY_FUNCTION_SIGNATURE);
+    return enumerator_in(__PRETTY_FUNCTION__);
 }
 
 template <class Enum, std::size_t... I>

@@ -167,7 +167,7 @@ private:
         const std::string name = quoted_name(table);
         if constexpr (requires { statements_.check_columns(name, columns); })
             statements_.check_columns(name, columns);
-        table_ = std::string(table); // g++ 12 sees an overlap in a plain assignment
+        table_ = table;
         columns_ = columns;
         insert_ = "INSERT INTO " + name + " VALUES ($1";
         for (std::size_t i = 2; i <= columns; ++i) insert_ += ", $" + std::to_string(i);
