@@ -27,7 +27,7 @@ import signal
 import sys
 from collections.abc import Iterator
 
-from confluent_kafka import (  # type: ignore[import]
+from confluent_kafka import (  # type: ignore[import-not-found]
     Consumer,
     KafkaError,
     KafkaException,
