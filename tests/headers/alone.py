@@ -52,7 +52,7 @@ def leading(header: Path, public: list[Path]) -> list[Path]:
 
 
 def choose_bases(public: list[Path]) -> dict[Path, Path | None]:
-    """Greedily, by the files saved. No base has a base: clang 16 crashes on such chains."""
+    """Greedily, by the files saved. No base has a base."""
     begins = {header: set().union(*map(reached, leading(header, public))) for header in public}
     users = {base: [header for header in public if base in begins[header]] for base in public}
     bases: dict[Path, Path | None] = dict.fromkeys(public)
