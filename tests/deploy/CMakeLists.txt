@@ -44,10 +44,10 @@ joinery_deploy_test(resend "${can_resend}" "Python, Kafka and confluent-kafka"
   "PYTHONPATH=${kafka_client}:${PROJECT_SOURCE_DIR}/examples/demos/checkpoints"
   "${Python3_EXECUTABLE}" -B resend.py "$<TARGET_FILE:joinery_kafka_tool>")
 
-# Upgrades begin with the examples of release 0.5, if the checkout has its history.
-set(release "${CMAKE_CURRENT_BINARY_DIR}/0.5")
+# Upgrades begin with the examples of release 0.9, if the checkout has its history.
+set(release "${CMAKE_CURRENT_BINARY_DIR}/0.9")
 if(has_service AND NOT EXISTS "${release}/examples/processor")
-  execute_process(COMMAND git archive "--output=${release}.tar" 1e6d69e7
+  execute_process(COMMAND git archive "--output=${release}.tar" 630aeaba
     include examples/service examples/processor
     WORKING_DIRECTORY "${PROJECT_SOURCE_DIR}" RESULT_VARIABLE failed ERROR_QUIET)
   if(NOT failed)
@@ -56,13 +56,13 @@ if(has_service AND NOT EXISTS "${release}/examples/processor")
 endif()
 set(labels "${Python3_EXECUTABLE}" -B labels.py "$<TARGET_FILE:service>")
 if(has_service AND EXISTS "${release}")
-  add_executable(service_0_5 "${release}/examples/service/main.cpp")
-  target_include_directories(service_0_5 BEFORE PRIVATE "${release}/include")
-  target_compile_options(service_0_5 PRIVATE -O0 -g0)
-  target_link_libraries(service_0_5 PRIVATE
+  add_executable(service_0_9 "${release}/examples/service/main.cpp")
+  target_include_directories(service_0_9 BEFORE PRIVATE "${release}/include")
+  target_compile_options(service_0_9 PRIVATE -O0 -g0)
+  target_link_libraries(service_0_9 PRIVATE
     joinery::joinery joinery::asio joinery::sodium joinery_httplib)
-  set_target_properties(service_0_5 PROPERTIES EXPORT_COMPILE_COMMANDS OFF)
-  joinery_deploy_test(labels_from_0_5 ON "" ${labels} "$<TARGET_FILE:service_0_5>")
+  set_target_properties(service_0_9 PROPERTIES EXPORT_COMPILE_COMMANDS OFF)
+  joinery_deploy_test(labels_from_0_9 ON "" ${labels} "$<TARGET_FILE:service_0_9>")
 else()
   joinery_deploy_test(labels "${has_service}" "Python and examples/service"
     ${labels} "$<TARGET_FILE:service>")
@@ -92,16 +92,17 @@ function(joinery_processor_test name can_run needs script)
 endfunction()
 
 joinery_processor_test(checkpointer_rollout ON "" checkpointer_rollout.py)
+joinery_processor_test(checkpointer_adoption ON "" checkpointer_adoption.py)
 joinery_processor_test(checkpointer_backup ON "" checkpointer_restore.py backup)
 joinery_processor_test(checkpointer_failover "${joinery_postgres_FOUND}" " with libpq"
   checkpointer_restore.py failover)
 
 if(has_service AND EXISTS "${release}" AND LINUX AND joinery_sqlite_FOUND)
-  add_executable(processor_0_5 "${release}/examples/processor/main.cpp")
-  target_include_directories(processor_0_5 BEFORE PRIVATE "${release}/include")
-  target_compile_options(processor_0_5 PRIVATE -O0 -g0)
-  target_link_libraries(processor_0_5 PRIVATE joinery::joinery joinery::asio joinery::sqlite)
-  set_target_properties(processor_0_5 PROPERTIES EXPORT_COMPILE_COMMANDS OFF)
-  joinery_processor_test(checkpointer_adoption ON "" checkpointer_adoption.py
-    "$<TARGET_FILE:processor_0_5>")
+  add_executable(processor_0_9 "${release}/examples/processor/main.cpp")
+  target_include_directories(processor_0_9 BEFORE PRIVATE "${release}/include")
+  target_compile_options(processor_0_9 PRIVATE -O0 -g0)
+  target_link_libraries(processor_0_9 PRIVATE joinery::joinery joinery::asio joinery::sqlite)
+  set_target_properties(processor_0_9 PROPERTIES EXPORT_COMPILE_COMMANDS OFF)
+  joinery_processor_test(checkpointer_from_0_9 ON "" checkpointer_upgrade.py
+    "$<TARGET_FILE:processor_0_9>")
 endif()

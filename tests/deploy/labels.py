@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """labels.py SERVICE OLD_SERVICE: running members of OLD_SERVICE, which have no label, are rolled to
-the settings of the manifests. Then a copy of the workload gets the address of a dead member."""
+the label of the manifests. Then a copy of the workload gets the address of a dead member."""
 import re
 import subprocess
 import sys
@@ -16,7 +16,7 @@ def labels_of(manifest: str, namespace: str, workload: str) -> dict[str, str]:
     found: dict[str, str] = {}
     for name, value in re.findall(entry, (DEPLOY / manifest).read_text()):
         found[name] = re.sub(r"\$\((\w+)\)", lambda used: found[used[1]], fields.get(value, value))
-    return {each: found[f"JOINERY_HOST_{each}"] for each in ("CLUSTER", "ACCEPT_CLUSTER")}
+    return {"CLUSTER": found["JOINERY_HOST_CLUSTER"]}
 
 
 def tool_is_answered(program: str, cluster: Cluster, *options: str) -> bool:
@@ -56,7 +56,7 @@ def main(service: str, old_service: str) -> None:
         assert tool_is_answered(service, cluster, *either, "live/shop")
 
         cluster.program = service
-        book.rolling_restart(**labels)
+        book.rolling_restart(**labels, ACCEPT_CLUSTER="joinery")
         book.check()
         assert tool_is_answered(old_service, cluster)
         assert not tool_is_answered(service, cluster, *either, "live/blog", "--timeout", "3")

@@ -20,9 +20,11 @@ RATE = sum(path.stat().st_size for path in files_in(INPUT)) // 2000  # it outlas
 
 
 class Job(Cluster):
-    def __init__(self, program: str, options: list[str], store: str, folder: Path) -> None:
+    def __init__(self, program: str, options: list[str], store: str, folder: Path,
+                 source: Path = INPUT) -> None:
+        self.source = source
         self.store = store or f"sqlite:{folder}/store.db"
-        super().__init__([program, "--input", str(INPUT), "--timer-ms", "300", *options],
+        super().__init__([program, "--input", str(source), "--timer-ms", "300", *options],
                          self.store, folder)
         self.program = program
         self.status_addresses: dict[str, str] = {}
@@ -72,16 +74,17 @@ class Job(Cluster):
         """Words in the sink, against a sequential count."""
         with closing(sqlite3.connect(self.sink)) as sink:
             found = Counter(dict(sink.execute("SELECT word, sum(count) FROM counts GROUP BY 1")))
-        expected = count_words(INPUT)
+        expected = count_words(self.source)
         return sum((expected - found).values()), sum((found - expected).values())
 
 
 @contextmanager
-def temporary_job(program: str, *options: str, store: str = "") -> Iterator[Job]:
+def temporary_job(program: str, *options: str, store: str = "",
+                  source: Path = INPUT) -> Iterator[Job]:
     """All its processes are killed at the end; after a failure their logs are shown."""
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
     with tempfile.TemporaryDirectory() as folder:
-        with closing(Job(program, list(options), store, Path(folder))) as job:
+        with closing(Job(program, list(options), store, Path(folder), source)) as job:
             try:
                 yield job
             except Exception:
