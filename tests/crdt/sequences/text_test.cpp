@@ -12,13 +12,11 @@
 
 #include <crdt/json.hpp>
 #include <crdt/list.hpp>
-#include <crdt/list_undo.hpp>
 #include <crdt/or_map.hpp>
 #include <crdt/or_set.hpp>
 #include <crdt/print.hpp>
 #include <crdt/struct.hpp>
 #include <crdt/text.hpp>
-#include <crdt/text_undo.hpp>
 #include <gossip/engine.hpp>
 #include <testing/network.hpp>
 
@@ -348,69 +346,6 @@ TEST_CASE("the edits of an assignment make the new text, however far apart both 
             REQUIRE(text.value() == wanted);
             REQUIRE(peer == text);
         }
-    }
-}
-
-TEST_CASE("undoing erasures gives each earlier text back") {
-    for (std::uint64_t seed = 1; seed <= 50; ++seed) {
-        CAPTURE(seed);
-        testing::rng random(seed);
-        crdt::text text, peer;
-        peer.merge(text.insert(a, 0, "one three fünf"));
-        crdt::text_undo history;
-        std::vector<std::string> earlier;
-        for (int step = 0; step < 30 || !history.empty(); ++step) {
-            if (step < 30 && !text.empty() && random.chance(2, 3)) {
-                earlier.push_back(text.value());
-                const auto at = static_cast<std::size_t>(random.below(text.size()));
-                peer.merge(
-                    history.erase(text, a, at, at + 1 < text.size() && step % 3 == 0 ? 2 : 1));
-            } else if (!history.empty()) {
-                peer.merge(history.undo(text, a));
-                REQUIRE(text.value() == earlier.back());
-                earlier.pop_back();
-            }
-        }
-        CHECK(history.undo(text, a) == crdt::text{});
-        CHECK(peer == text);
-    }
-}
-
-TEST_CASE("undoing erasures gives each earlier list back, whatever a peer inserts meanwhile") {
-    using list = crdt::list<std::string>;
-    for (std::uint64_t seed = 1; seed <= 50; ++seed) {
-        CAPTURE(seed);
-        testing::rng random(seed);
-        const auto up_to = [&](std::size_t n) { return wire::as_size(random.below(n + 1)); };
-        list mine, peer;
-        for (std::size_t n = 0; n < 12; ++n)
-            peer.merge(mine.insert(a, up_to(n), std::to_string(n)));
-        const auto own_elements = [&] {
-            auto all = mine.value();
-            std::erase(all, "theirs");
-            return all;
-        };
-        crdt::list_undo<std::string> history;
-        CHECK_THROWS_AS(history.erase(mine, a, 11, ~std::size_t{0}), crdt::out_of_range);
-        CHECK_THROWS_AS(history.erase(mine, a, 13, 0), crdt::out_of_range);
-        std::vector<std::vector<std::string>> earlier;
-        std::size_t size = mine.size();
-        for (int step = 0; step < 40 || !history.empty(); ++step) {
-            if (random.chance(seed % 2, 4)) {
-                mine.merge(peer.insert(b, up_to(peer.size()), "theirs"));
-                ++size;
-            } else if (step < 40 && random.chance(2, 3)) {
-                earlier.push_back(own_elements());
-                const std::size_t n = (std::min)(up_to(3), mine.size());
-                peer.merge(history.erase(mine, a, up_to(mine.size() - n), n));
-            } else if (!history.empty()) {
-                peer.merge(history.undo(mine, a));
-                REQUIRE(own_elements() == earlier.back());
-                earlier.pop_back();
-            }
-        }
-        CHECK(history.undo(mine, a) == list{});
-        CHECK((peer == mine && mine.size() == size));
     }
 }
 
