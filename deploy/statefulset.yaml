@@ -76,8 +76,6 @@ spec:
             - name: WORKLOAD
               valueFrom: {fieldRef: {fieldPath: "metadata.labels['app']"}}
             - {name: JOINERY_HOST_CLUSTER, value: "$(NAMESPACE)/$(WORKLOAD)"}
-            # Lets in pods without a label, as those of 0.4 are. Remove it once there are none.
-            - {name: JOINERY_HOST_ACCEPT_CLUSTER, value: joinery}
             - {name: JOINERY_HOST_LISTEN, value: "0.0.0.0:7117"}
             - {name: JOINERY_HOST_SEED, value: "joinery-peers:7117"}
             - {name: JOINERY_HOST_EXPECT, value: "3"}

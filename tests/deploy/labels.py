@@ -16,6 +16,7 @@ def labels_of(manifest: str, namespace: str, workload: str) -> dict[str, str]:
     found: dict[str, str] = {}
     for name, value in re.findall(entry, (DEPLOY / manifest).read_text()):
         found[name] = re.sub(r"\$\((\w+)\)", lambda used: found[used[1]], fields.get(value, value))
+    assert "JOINERY_HOST_ACCEPT_CLUSTER" not in found, f"{manifest} accepts another label"
     return {"CLUSTER": found["JOINERY_HOST_CLUSTER"]}
 
 
