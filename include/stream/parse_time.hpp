@@ -9,6 +9,7 @@
 #include "notation.hpp"
 #include "timestamp.hpp"
 
+#include <algorithm>
 #include <chrono>
 #include <cstdint>
 #include <string_view>
@@ -83,6 +84,31 @@ inline const char* read_count(const decimal& count, time_format unit, written_ti
     return true;
 }
 
+/// Whether a number may be 260403140509 for 3 April 2026, also with milliseconds or microseconds.
+inline bool is_short_date(std::string_view text) {
+    text.remove_prefix((std::min)(text.size(), text.find_first_of("0123456789")));
+    const std::size_t digits = (std::min)(text.size(), text.find_first_not_of("0123456789"));
+    written_time ignored;
+    return (digits == 12 || digits == 15 || digits == 18) &&
+           calendar_reader(text.substr(0, 12), {}).read("%y%m%d%H%M%S", {}, ignored) == nullptr;
+}
+
+inline constexpr const char* date_or_unix_time =
+    "is a date or Unix time: pass {.pattern = \"%y%m%d%H%M%S\"}, or a unit such as "
+    "stream::time_format::unix_milliseconds";
+
+/// Like parse_time, but takes a short date for Unix time. The formats call this, since the results
+/// of stored jobs depend on it.
+[[gnu::always_inline]] inline written_time guess_time(std::string_view text, time_format format,
+                                                      std::string_view field = {}) {
+    if (std::int64_t since_1970 = 0; read_unix_time(text, format, since_1970))
+        return {.time = timestamp(std::chrono::milliseconds(since_1970))};
+    written_time found;
+    if (read_fixed_time(text, found)) return found;
+    if (const char* cause = read_time(text, format, found)) refuse_value(field, text, cause);
+    return found;
+}
+
 } // namespace detail
 
 /// Reads a time in one of the spellings of docs/extras/formats.md, rounded down to milliseconds.
@@ -91,12 +117,9 @@ inline const char* read_count(const decimal& count, time_format unit, written_ti
 [[gnu::always_inline]] inline timestamp parse_time(std::string_view text,
                                                    time_format format = time_format::usual,
                                                    std::string_view field = {}) {
-    if (std::int64_t since_1970 = 0; detail::read_unix_time(text, format, since_1970))
-        return timestamp(std::chrono::milliseconds(since_1970));
-    detail::written_time found;
-    if (detail::read_fixed_time(text, found)) return found.time;
-    if (const char* cause = detail::read_time(text, format, found))
-        detail::refuse_value(field, text, cause);
+    const detail::written_time found = detail::guess_time(text, format, field);
+    if (found.is_doubtful && detail::is_short_date(text))
+        detail::refuse_value(field, text, detail::date_or_unix_time);
     return found.time;
 }
 

@@ -502,6 +502,13 @@ TEST_CASE("a field that is both a date and Unix time needs a pattern or a unit")
     CHECK(read("946684800000") == ms("2000-01-01"));
 }
 
+TEST_CASE("parse_time needs a unit for a number that is both a date and Unix time") {
+    check_refused({"260403140509", "[260403140509.25]", "260403140509250", "090403140509"},
+                  "a date or Unix time", [](std::string_view text) { ms(text); });
+    CHECK(ms("260403140509", time_format::unix_milliseconds) == 260'403'140'509);
+    CHECK(ms("946684800000") == ms("2000-01-01"));
+}
+
 TEST_CASE("repeated and missing local times follow the rule that is asked for") {
     using namespace std::chrono_literals;
     using rule = stream::ambiguous_time;

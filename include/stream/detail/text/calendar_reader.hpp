@@ -27,7 +27,7 @@ struct written_time {
 
 /// What the reader of a time knows of its job.
 struct time_context {
-    job_rules rules = job_rules::v0_4; ///< stream::parse_time keeps these, since old jobs call it
+    job_rules rules = job_rules::v0_4; ///< stream::parse_time keeps these: stored jobs call it
     const time_zone* zone = nullptr;   ///< whose abbreviations come first
 };
 

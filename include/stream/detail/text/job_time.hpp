@@ -63,21 +63,10 @@ inline const char* resolve_local(timestamp& time, ambiguous_time rule, event_clo
     return nullptr;
 }
 
-/// Whether a number may be 260403140509 for 3 April 2026, also with milliseconds or microseconds.
-inline bool is_short_date(std::string_view text) {
-    text.remove_prefix((std::min)(text.size(), text.find_first_of("0123456789")));
-    const std::size_t digits = (std::min)(text.size(), text.find_first_not_of("0123456789"));
-    written_time ignored;
-    return (digits == 12 || digits == 15 || digits == 18) &&
-           calendar_reader(text.substr(0, 12), {}).read("%y%m%d%H%M%S", {}, ignored) == nullptr;
-}
-
 /// Returns why a number is not taken for Unix time, or null.
 inline const char* refuse_short_date(std::string_view text, event_clock* job) {
     if (!is_short_date(text)) return nullptr;
-    if (job == nullptr || job->rules != job_rules::v0_3)
-        return "is a date or Unix time: pass {.pattern = \"%y%m%d%H%M%S\"}, or a unit such as "
-               "stream::time_format::unix_milliseconds";
+    if (job == nullptr || job->rules != job_rules::v0_3) return date_or_unix_time;
     job->warning = "a time like 260403140509 is read as Unix time, as release 0.3 did; if it is a "
                    "date, pass {.pattern = \"%y%m%d%H%M%S\"} and raise job_version";
     return nullptr;

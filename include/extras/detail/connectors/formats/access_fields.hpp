@@ -72,7 +72,7 @@ public:
     /// Throws stream::bad_field.
     stream::timestamp add_time(std::string_view text) {
         add("time", text);
-        return stream::parse_time(text, stream::time_format::usual, "time");
+        return stream::detail::guess_time(text, stream::time_format::usual, "time").time;
     }
 
     /// What is no HTTP, such as a TLS handshake, was still a request: it has no method and no path.

@@ -299,8 +299,8 @@ private:
             return false;
         return is_number(field, stream::decimal_mark::point) ||
                is_number(field, stream::decimal_mark::comma) ||
-               can_read(field, [&] { return stream::parse_time(field, day_first); }) ||
-               can_read(field, [&] { return stream::parse_time(field, month_first); });
+               can_read(field, [&] { return stream::detail::guess_time(field, day_first); }) ||
+               can_read(field, [&] { return stream::detail::guess_time(field, month_first); });
     }
 
     std::string_view text_;
