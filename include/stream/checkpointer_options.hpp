@@ -28,8 +28,8 @@ struct checkpointer_options {
     std::size_t keep = 2;                                ///< checkpoints, besides savepoints
 
     /// The least time that an epoch may take from its begin. The timeout follows recent epochs.
-    /// While this has its default value, the timeout is also at least twice the interval.
-    gossip::duration epoch_timeout = std::chrono::seconds(30);
+    /// Without a value that is 30 s, or twice the interval if that is more.
+    std::optional<gossip::duration> epoch_timeout = {};
     /// Any worker may take over a job whose head has not changed for this long.
     gossip::duration head_timeout = std::chrono::seconds(10);
     /// The least time that a new worker stands by. It grows while generations fail.
@@ -64,6 +64,15 @@ struct checkpointer_options {
     /// size. Its own groups and those of a warm-up count too, but are never skipped.
     std::optional<std::uint64_t> failover_budget_bytes = {};
 };
+
+namespace detail {
+
+/// epoch_timeout or its default, whatever the interval is.
+inline gossip::duration epoch_timeout_of(const checkpointer_options& options) {
+    return options.epoch_timeout.value_or(std::chrono::seconds(30));
+}
+
+} // namespace detail
 
 using containers::get;
 

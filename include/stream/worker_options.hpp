@@ -11,6 +11,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 
 namespace joinery::stream {
@@ -46,9 +47,9 @@ struct worker_options {
     /// With which a new live job begins. A worker can join only if its release knows them.
     job_rules rules = job_rules::v0_6;
     /// The size of a checkpoint at which a partition of unordered input looks ahead for windows
-    /// that are complete. If disorder keeps them open, any value but the default ends the job, so
-    /// the default is one that no program sets.
-    std::uint64_t max_open_bytes = (std::uint64_t{256} << 20U) + 1;
+    /// that are complete. If disorder keeps them open, the job ends. Without a value it looks ahead
+    /// at 256 MiB, and then takes the memory that it needs.
+    std::optional<std::uint64_t> max_open_bytes = {};
 
     /// The same, with the least that a worker can do in place of nothing.
     worker_options usable() const {

@@ -101,7 +101,7 @@ LIVENESS: dict[str, tuple[str, list[Edit]]] = {
     "fixed_timeout": ("slow snapshot", unless(RECOVERY, "if (timer_.is_overdue()) next.timeout")),
     "commit_resets_timeout": (
         "slow snapshot",
-        instead("epoch_timer.hpp", "ms_of(timeout)", "ms_of(context_.options.epoch_timeout)"),
+        instead("epoch_timer.hpp", "ms_of(timeout)", "ms_of(epoch_timeout_of(context_.options))"),
     ),
     "delay_for_each_run": ("crash loop", instead(RECOVERY, "is_retry || loses_newest", "is_retry")),
     "recovery_admits_all": ("crash loop", instead("admission.hpp", "replies.has_joiner()", "true")),

@@ -210,6 +210,7 @@ TEST_CASE("a long interval does not raise an epoch_timeout that the program has 
     play(1, [](world& w) {
         w.options.interval = 10min;
         SUBCASE("below the default") { w.options.epoch_timeout = 20s; }
+        SUBCASE("to the default") { w.options.epoch_timeout = 30s; }
         SUBCASE("above the default") { w.options.epoch_timeout = 40s; }
         w.around.snapshot_time = 5min;
         w.start();

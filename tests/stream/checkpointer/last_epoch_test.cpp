@@ -253,7 +253,7 @@ TEST_CASE_FIXTURE(journaled_job, "a last epoch waits for a repair that takes sev
         const inner::stored_journal journal = head().latest().journals.at(2);
         data.erase(inner::job_keys("job").of_object(journal.extents.at(0).object));
     }
-    CHECK(stop(0) > 3 * options.epoch_timeout);
+    CHECK(stop(0) > 3 * options.epoch_timeout.value());
     CHECK(admin.verify().empty());
 }
 
@@ -262,7 +262,7 @@ TEST_CASE_FIXTURE(journaled_job,
     finishes_repairs = false;
     SUBCASE("small ones by a timeout") { repair_bytes = 1; }
     SUBCASE("large ones until they exceed any repair") { repair_bytes = state_bytes; }
-    CHECK(stop(0) < 2 * options.epoch_timeout);
+    CHECK(stop(0) < 2 * options.epoch_timeout.value());
     CHECK(has_logged("is missing"));
 }
 

@@ -231,8 +231,7 @@ TEST_CASE("complete input counts in any order, up to max_open_bytes") {
     job.options.max_open_bytes = 200;
     job.start();
     CHECK_THROWS_WITH_AS(job.run_for(10s), doctest::Contains("in_order"), stream::source_failure);
-    // Only the default is no limit, so it must not be a size that a program would set.
-    CHECK(stream::worker_options{}.max_open_bytes % 8 != 0);
+    CHECK(!stream::worker_options{}.max_open_bytes.has_value());
     job.options.max_open_bytes = 100'000;
     job.restart();
     CHECK(job.emits(wanted));

@@ -72,9 +72,8 @@ struct context {
     }
     /// A job with a long interval may have long epochs, unless it has chosen its epoch_timeout.
     duration least_timeout() const {
-        if (options.epoch_timeout != checkpointer_options().epoch_timeout)
-            return options.epoch_timeout;
-        return std::clamp<duration>(2 * options.interval, options.epoch_timeout,
+        if (options.epoch_timeout) return *options.epoch_timeout;
+        return std::clamp<duration>(2 * options.interval, epoch_timeout_of(options),
                                     std::chrono::milliseconds(max_wait_ms));
     }
     time_point retry_time() const { return now + read_period() / 2; }

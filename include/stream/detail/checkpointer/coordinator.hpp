@@ -226,7 +226,7 @@ private:
     bool may_stop() {
         if (link.has_lost_commit()) return true;
         const bool may_be_admitted = link.fresh_as_of() < promised_until_;
-        stop_deadline_ = (std::min)(stop_deadline_, shared.now + shared.options.epoch_timeout);
+        stop_deadline_ = (std::min)(stop_deadline_, shared.now + epoch_timeout_of(shared.options));
         const bool adds_inputs = may_add_inputs() && probe_.can_write() &&
                                  !has_uncommitted_work() && shared.now < stop_deadline_;
         if (link.is_answering() && (may_be_admitted || adds_inputs)) return false;

@@ -226,7 +226,7 @@ inline void check_options(const checkpointer_options& given) {
     for (const auto& each : given.tied_inputs)
         require(each.second < given.key_groups, "an input is tied to a group beyond key_groups");
     for (const duration each :
-         {given.interval, given.epoch_timeout, given.head_timeout, given.join_delay,
+         {given.interval, epoch_timeout_of(given), given.head_timeout, given.join_delay,
           given.roll_call, given.verify_interval, given.head_read_interval.value_or(given.interval),
           given.warm_up_timeout.value_or(given.interval)})
         require(each >= std::chrono::milliseconds(1) &&

@@ -111,7 +111,7 @@ public:
         const bool is_retry = !(head_.awaits_rescale() && head_.has_new_input()) &&
                               members.size() == head_.members.size() && keeps_all(members);
         const time_point earliest =
-            entered_ + (std::min)(head_.delay(), context_.options.epoch_timeout);
+            entered_ + (std::min)(head_.delay(), epoch_timeout_of(context_.options));
         if (is_retry && !head_.awaits_rescale() && context_.now < earliest) {
             call_again(earliest);
             return std::nullopt;

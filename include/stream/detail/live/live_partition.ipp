@@ -69,7 +69,9 @@ bool basic_live_partition<Lazy>::enter_log(std::uint64_t offset, std::uint64_t l
 
 template <class Lazy>
 void basic_live_partition<Lazy>::limit_open_panes(const context& in) {
-    if (needs_preview_ || state_.size() <= in.options.max_open_bytes) return;
+    constexpr std::uint64_t default_bytes = std::uint64_t{256} << 20U;
+    const std::uint64_t limit = in.options.max_open_bytes.value_or(default_bytes);
+    if (needs_preview_ || state_.size() <= limit) return;
     if (!unread_) {
         needs_preview_ = true;
         return;
@@ -83,8 +85,7 @@ void basic_live_partition<Lazy>::limit_open_panes(const context& in) {
     const std::string why = "the open windows of partition " + std::to_string(partition_) +
                             " exceed max_open_bytes, and records further on belong to the oldest; "
                             "raise that option, or set `in_order` if each log is sorted by time";
-    // A program that sets no limit may be older than the option, and must still finish.
-    if (in.options.max_open_bytes != worker_options{}.max_open_bytes) throw source_failure(why);
+    if (in.options.max_open_bytes) throw source_failure(why);
     if (!std::exchange(has_warned_of_size_, true))
         push_event(worker_event_kind::source_warning, "memory keeps growing: " + why);
 }

@@ -60,7 +60,7 @@ inline bool are_windows_on_time(world& w, const producers& writers, millis bound
         if (w.around.summary_bytes) last = std::max(last, w.commits.aggregates().last_window_at());
         return w.now() <= last + bound;
     }
-    millis timeout = std::chrono::ceil<millis>(w.options.epoch_timeout);
+    millis timeout = std::chrono::ceil<millis>(stream::detail::epoch_timeout_of(w.options));
     if (w.around.timing.idle_follows_inputs) {
         if (are_streams_quiet(w, w.around.timing.idle)) return true;
         timeout += 4 * w.around.timing.idle;

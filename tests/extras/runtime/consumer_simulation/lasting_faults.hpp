@@ -18,7 +18,7 @@ inline millis recovery_bound(schedule& w) {
 /// With a key group, only that one may stand still.
 inline void expect_problem(schedule& w, const std::string& event, const std::string& words,
                            std::optional<std::uint32_t> group) {
-    const millis timeout = std::chrono::ceil<millis>(w.options.epoch_timeout);
+    const millis timeout = std::chrono::ceil<millis>(stream::detail::epoch_timeout_of(w.options));
     const auto wait = [&](millis length) {
         group ? w.expect_progress(length, w.output_bound(), group) : w.run_for(length);
     };
@@ -124,7 +124,8 @@ inline void sink_away(schedule& w) {
     w.writers.write({clicks, 0});
     w.link.is_reachable = false;
     if (w.one_in(2)) w.after(w.between(5s, 20s), [&w] { w.restart(w.running()[0]); });
-    w.await(w.output_bound() + std::chrono::ceil<millis>(w.options.epoch_timeout),
+    w.await(w.output_bound() +
+                std::chrono::ceil<millis>(stream::detail::epoch_timeout_of(w.options)),
             "no problem on /status names the sink", [&] { return w.shows("sink_failed", "sink"); });
     w.run_for(20s);
     w.link.is_reachable = true;

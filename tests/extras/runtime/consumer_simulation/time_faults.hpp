@@ -41,7 +41,7 @@ inline void stuck_clock(schedule& w) {
     w.writers.stuck_clocks[input] = w.writers.time_now();
     // A worker names only the first of the inputs that hold up the windows.
     const std::string words = w.may_hold_up_windows() ? "" : w.around.name_of(input) + ", whose";
-    w.run_for(std::chrono::ceil<millis>(w.options.epoch_timeout) + 15s);
+    w.run_for(std::chrono::ceil<millis>(stream::detail::epoch_timeout_of(w.options)) + 15s);
     expect_problem(w, "windows_waiting", words, {});
     w.finish();
 }

@@ -115,7 +115,8 @@ private:
     void begin_wait() {
         epoch_ = world_.stored().epoch;
         since_ = world_.now();
-        timeout_ = std::max(world_.stored().timeout(), world_.options.epoch_timeout);
+        timeout_ =
+            std::max(world_.stored().timeout(), stream::detail::epoch_timeout_of(world_.options));
     }
     bool is_cause_named() const {
         for (std::size_t run = 0; run < world_.around.runs.size(); ++run) {

@@ -40,7 +40,7 @@ inline void choose_slow_settings(world& w) {
         ++w.seen["long interval"];
     }
     if (w.one_in(8)) {
-        const auto timeout = std::chrono::ceil<millis>(w.options.epoch_timeout);
+        const auto timeout = std::chrono::ceil<millis>(stream::detail::epoch_timeout_of(w.options));
         w.around.restore_time = w.between(timeout, 3 * timeout);
         ++w.seen["slow restore"];
     }

@@ -98,7 +98,7 @@ public:
         require(!has_started() && !topics_.empty(), "start comes once, after read");
         require(options.key_groups != 0, "key_groups is at least 1");
         key_groups_ = options.key_groups;
-        context_.timeout = options.epoch_timeout;
+        context_.timeout = stream::detail::epoch_timeout_of(options);
         options.has_journals = true;
         if (aggregates_) aggregates_->on_start(topics_, options);
         for (broadcast_topic& topic : broadcasts_) {
