@@ -47,7 +47,6 @@ using datagram_buffer = std::array<std::byte, 65'536>;
 ///     absent_voters(), remove(name)   for extras::voters_tool
 ///     poll_failure()        an optional string for the log: why the output waits
 ///     set_record_reader(f)  see gossip::replica; only for a folder without a codec
-///     set_address(text)     if --advertise turns out to be the program's own option
 template <class C>
 concept component = requires(C& it, std::string& from, const std::span<const std::byte>& datagram,
                              datagram_buffer& buffer) {

@@ -90,7 +90,8 @@ public:
     /// /metrics ends with the Prometheus text that metrics() returns, under the same conditions.
     JOINERY_DECL void add_metrics(std::function<std::string()> metrics);
 
-    /// The program's own option --name VALUE. Without it, the program ends as above.
+    /// The program's own option --name VALUE. Without it, the program ends as above. Throws
+    /// std::invalid_argument for a name that docs/extras/host.md reserves, such as `cluster`.
     JOINERY_DECL std::string argument(const std::string& name);
     /// The same, with a value for when it is not there.
     JOINERY_DECL std::string argument(const std::string& name, const std::string& otherwise);

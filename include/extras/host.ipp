@@ -83,15 +83,16 @@ JOINERY_DECL void host::add_metrics(std::function<std::string()> metrics) {
 }
 
 JOINERY_DECL std::string host::argument(const std::string& name) {
+    detail::arguments& given = machine_.options.command_line_for(name);
     return or_exit([&] {
-        auto& given = machine_.claim(name);
         if (!given.mentions(name)) throw detail::usage_error("--" + name + " is missing");
         return given.one(name, {});
     });
 }
 
 JOINERY_DECL std::string host::argument(const std::string& name, const std::string& otherwise) {
-    return or_exit([&] { return machine_.claim(name).one(name, otherwise); });
+    detail::arguments& given = machine_.options.command_line_for(name);
+    return or_exit([&] { return given.one(name, otherwise); });
 }
 
 JOINERY_DECL std::uint64_t host::number(const std::string& name, std::uint64_t otherwise) {
@@ -129,12 +130,9 @@ JOINERY_DECL void host::stop() {
 JOINERY_DECL void host::begin(detail::component_port& component) {
     check_options();
     machine_.check_address();
-    machine_.has_run = true;
     machine_.identity.stored = {};
     machine_.disk->offer_reader(component);
     ended_by_ = run_end::none;
-    // The component may have been made before the program claimed this option.
-    if (machine_.options.is_claimed("advertise")) component.set_address(machine_.identity.address);
     if (machine_.settings.takes_signals) machine_.signals.take();
 }
 

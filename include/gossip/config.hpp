@@ -80,7 +80,7 @@ struct config {
     /// with a lower p99. But its inner members send more, and no update is pushed at once. One
     /// member without this turns it off for all. Under a host, JOINERY_HOST_SPANNING_TREE wins.
     bool spanning_tree = true;
-    std::shared_ptr<const detail::host_overrides> provisional_cluster = {}; ///< see identity
+    std::shared_ptr<const detail::host_overrides> overrides = {}; ///< see identity
 };
 
 /// The membership that an engine of this configuration runs. The times of membership_config, which

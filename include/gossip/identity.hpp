@@ -38,8 +38,8 @@ struct identity {
     bool hand_on_ids = false;
     std::string accepted_cluster = {}; ///< see config
     bool compression = false;          ///< see config
-    /// Only a host sets this, to correct `cluster` or to override config::spanning_tree.
-    std::shared_ptr<const detail::host_overrides> provisional_cluster = {};
+    /// Only a host sets this, to override config::spanning_tree.
+    std::shared_ptr<const detail::host_overrides> overrides = {};
 
     /// The i-th of four random numbers.
     std::uint64_t random(std::size_t i) const {
@@ -58,7 +58,7 @@ inline config config_of(const identity& who) {
     made.seeds = who.seeds;
     made.cluster = who.cluster;
     made.accepted_cluster = who.accepted_cluster;
-    made.provisional_cluster = who.provisional_cluster;
+    made.overrides = who.overrides;
     made.secret = who.secret;
     made.accepted_secrets = who.accepted_secrets;
     made.zone = who.zone;

@@ -19,9 +19,6 @@ public:
         : parts(with_overrides(std::move(given)), seed) {
         parts.peers.members.self.schema = parts.key.schema(state);
         state.size_items(dissemination::item_sizes(parts.peers));
-        // A program that has already read its option may have made it the label on purpose.
-        auto& provisional = parts.peers.settings.provisional_cluster;
-        if (provisional && provisional->replacement) provisional.reset();
     }
 
     basic_engine_parts<Void> parts;
@@ -37,7 +34,6 @@ public:
     }
     void tick(state_port& state, time_point now) noexcept override {
         try {
-            if (settings().provisional_cluster) correct_label();
             parts.tick(state, now);
         } catch (...) {
             parts.recover(state);
@@ -158,24 +154,9 @@ public:
 
 private:
     static config with_overrides(config given) {
-        if (const auto& host = given.provisional_cluster)
+        if (const auto& host = given.overrides)
             given.spanning_tree = host->spanning_tree.value_or(given.spanning_tree);
         return given;
-    }
-    // Members of release 0.5 keep the mistaken label, so it stays accepted. An engine that accepts
-    // a third label has no room for that, and keeps its own.
-    void correct_label() {
-        config& own = parts.peers.settings;
-        const auto provisional = std::exchange(own.provisional_cluster, {});
-        if (!provisional->replacement) return;
-        if (!(own.cluster + '/').starts_with(provisional->label + '/')) return;
-        const std::string suffix = own.cluster.substr(provisional->label.size()); // as of shards
-        const std::string label = *provisional->replacement + suffix;
-        if (!own.accepted_cluster.empty() && own.accepted_cluster != label) return;
-        this_member& local = parts.peers.members.self;
-        local.settings.accepted_cluster = own.accepted_cluster = own.cluster;
-        local.settings.cluster = own.cluster = label;
-        local.links.relabel(local.settings);
     }
 
     engine_readiness<Void> readiness_;

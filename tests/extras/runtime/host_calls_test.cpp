@@ -81,7 +81,6 @@ struct recording : Base {
     auto failed(std::uint64_t) { return note("failed"); }
     auto observe_wall(std::uint64_t) { return note("observe_wall"); }
     auto poll_failure() { return note<std::optional<const char*>>("poll_failure"); }
-    auto set_address(std::string_view) { return note("set_address"); }
     auto caught_up() { return note("caught_up"); }
     auto drain() { return note("drain"); }
     auto is_drained() { return note<std::optional<int>>("is_drained"); }
@@ -121,10 +120,6 @@ void check_calls_arrive(component_port& port, names& seen) {
     CHECK(took({"poll_store", "stored"}));
     port.failed(1);
     port.observe_wall(1);
-    std::string address;
-    port.set_address(address);
-    const bool is_locked = dynamic_cast<extras::detail::locked_component*>(&port) != nullptr;
-    CHECK(seen.erase("set_address") == (is_locked ? 0 : 1));
     CHECK_FALSE(port.caught_up());
     CHECK(took({"failed", "observe_wall", "caught_up"}));
     port.statistics();

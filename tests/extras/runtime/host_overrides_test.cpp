@@ -87,16 +87,6 @@ TEST_CASE("JOINERY_HOST_SPANNING_TREE wins over the program's setting, which oth
     CHECK(off.output.find("belongs to no option") == std::string::npos);
 }
 
-TEST_CASE("JOINERY_HOST_SPANNING_TREE holds before and after the program reads its --cluster") {
-    const auto body = [](extras::host& host) {
-        print_tree_settings(host);
-        host.argument("cluster");
-        print_tree_settings(host);
-    };
-    check_says(program({{"SPANNING_TREE", "false"}}, {"--cluster=east"}, body),
-               "tree: off off off off\ntree: off off off off\n");
-}
-
 TEST_CASE("--spanning-tree is the program's, and a wrong value of the variable is named") {
     const auto reads_flag = [](extras::host& host) {
         std::cout << host.argument("spanning-tree") << ' ';
@@ -151,7 +141,7 @@ std::vector<std::byte> traffic_of(Make make, const gossip::identity& who) {
 TEST_CASE("JOINERY_HOST_SPANNING_TREE reaches a job's worker and a shard node") {
     const auto body = [](extras::host& host) {
         gossip::identity plain = host.identity();
-        plain.provisional_cluster.reset();
+        plain.overrides.reset();
         const auto compare = [&](auto make) {
             const bool is_same = traffic_of(make, host.identity()) == traffic_of(make, plain);
             std::cout << (is_same ? "default;" : "changed;");
@@ -221,35 +211,6 @@ TEST_CASE("a component's statistics() that throws is logged, and does not end th
     const auto log = log_of({.counts = {}}, 1);
     REQUIRE(log.size() == 1);
     CHECK(log[0].event == "callback_failed");
-}
-
-TEST_CASE("the warning of a --cluster that is read too late names the label in use") {
-    const auto check_label = [](const outcome& got, const std::string& label) {
-        check_says(got, "the cluster label in use is \"" + label + '"');
-        check_says(got, "JOINERY_HOST_CLUSTER");
-        check_says(got, "the engine has " + label + '\n');
-    };
-    const auto reads_before_the_run = [](extras::host& host) {
-        engine early(gossip::config_of(host.identity()), 1);
-        host.argument("cluster");
-        host.run(early, [] { return true; });
-        std::cout << "the engine has " << joinery_core_of(early).settings().cluster << '\n';
-    };
-    const auto reads_in_the_run = [](extras::host& host) {
-        const gossip::config settings = gossip::config_of(host.identity());
-        engine early(settings, 1);
-        host.run(early, [&] { return !host.argument("cluster").empty(); });
-        std::cout << "the engine has " << joinery_core_of(early).settings().cluster << '\n';
-    };
-    check_label(program({}, {"--cluster=east"}, reads_before_the_run), "joinery");
-    check_label(program({{"CLUSTER", "live"}}, {"--cluster=east"}, reads_before_the_run), "live");
-    check_label(program({{"ACCEPT_CLUSTER", "old"}}, {"--cluster=east"}, reads_before_the_run),
-                "east");
-    check_label(program({}, {"--cluster=east"}, reads_in_the_run), "east");
-
-    const outcome same = program({{"CLUSTER", "east"}}, {"--cluster=east"}, reads_before_the_run);
-    check_says(same, "the engine has east\n");
-    CHECK(same.output.find("label in use") == std::string::npos);
 }
 
 } // namespace host_overrides_test

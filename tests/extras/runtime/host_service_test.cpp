@@ -97,10 +97,6 @@ struct outcome {
 outcome program(
     const std::map<std::string, std::string>& variables, std::vector<const char*> words,
     const std::function<void(extras::host&)>& own = [](auto&) {}) {
-    struct addressed : idle {
-        void set_address(const std::string& given) { address = given; }
-        std::string address;
-    };
     const scratch place;
     words.insert(words.begin(), "cart");
     child process(place.path() / "out", [&] {
@@ -109,8 +105,7 @@ outcome program(
         for (const auto& [name, value] : variables)
             ::setenv(("JOINERY_HOST_" + name).c_str(), value.c_str(), 1);
         extras::host host(static_cast<int>(words.size()), words.data(), {});
-        addressed component;
-        component.address = host.identity().address;
+        idle component;
         own(host);
         host.run(component, [] { return true; });
         host.log(extras::log_level::info, "done", "the end");
@@ -120,7 +115,7 @@ outcome program(
                   << " status=" << read.status << " seeds=";
         for (const auto& each : read.seeds) std::cout << each << ';';
         const std::string at = host.listen_address();
-        std::string address = component.address;
+        std::string address = host.identity().address;
         if (address.ends_with(at.substr(at.rfind(':'))))
             address = address.substr(0, address.rfind(':')) + ":own";
         std::cout << " address=" << address << '\n';
@@ -202,94 +197,71 @@ TEST_CASE("The advertised address may be a name, and has the socket's port by de
     CHECK(program({}, {"--listen=0.0.0.0:0", "--advertise=localhost"}).says("loopback address"));
 }
 
-TEST_CASE("A program keeps options of its own that have the names of the host's newer ones") {
-    const auto own = [](extras::host& host) {
-        for (const char* name : {"advertise", "encrypt", "log-format", "log"})
-            std::cout << host.argument(name, "-") << ';';
+TEST_CASE("A program cannot read the host's reserved options as its own") {
+    const auto reads_cluster = [](extras::host& host) {
+        try {
+            host.argument("cluster");
+        } catch (const std::invalid_argument& refused) {
+            std::cout << refused.what() << "; label=" << host.identity().cluster << ';';
+        }
     };
-    const auto valid = program(
-        {}, {"--name=a", "--advertise=127.0.0.2:80", "--encrypt=send", "--log-format=json"}, own);
-    CHECK(valid.code == 0);
-    CHECK(valid.says("127.0.0.2:80;send;json;-;"));
-    CHECK(valid.says("address=127.0.0.1:own\n"));
-    CHECK(valid.says("a: the end\n"));
-    const auto invalid =
-        program({{"ADVERTISE", "127.0.0.2:4"}},
-                {"--advertise=a:b:c", "--encrypt=aes", "--log-format=%m", "--log=file"}, own);
-    CHECK(invalid.code == 0);
-    CHECK(invalid.says("a:b:c;aes;%m;file;"));
-    CHECK(invalid.says("address=127.0.0.2:4\n"));
+    const auto given = program({}, {"--cluster=east"}, reads_cluster);
+    CHECK(given.says("--cluster is an option of the host"));
+    CHECK(given.says("label=east;"));
+
+    const scratch place;
+    extras::host host(settings(place));
+    for (const std::string name :
+         {"accept-cluster", "accept-secret", "advertise", "cluster", "compress-gossip", "encrypt",
+          "hand-on-ids", "log-format", "threads", "until-caught-up"}) {
+        CAPTURE(name);
+        CHECK_THROWS_AS(host.argument(name, "-"), std::invalid_argument);
+        CHECK_THROWS_AS(host.number(name, 1), std::invalid_argument);
+    }
+    CHECK(host.argument("log", "-") == "-");
 }
 
-TEST_CASE("--until-caught-up needs no value, and is the host's unless the program reads it") {
+TEST_CASE("--until-caught-up needs no value") {
     const auto show = [](extras::host& host) {
         std::cout << "once=" << host.settings().until_caught_up << ';';
     };
-    const auto own = [&](extras::host& host) {
-        host.argument("until-caught-up");
-        show(host);
-    };
     CHECK(program({}, {"--until-caught-up"}, show).says("once=1;"));
     CHECK(program({{"UNTIL_CAUGHT_UP", "true"}}, {}, show).says("once=1;"));
-    CHECK(program({}, {"--until-caught-up=true"}, own).says("once=0;"));
 }
 
-TEST_CASE("--compress-gossip reaches the engine, unless the program reads that flag") {
+TEST_CASE("--compress-gossip reaches the engine") {
     const auto show = [](extras::host& host) {
         host.check_options();
         std::cout << "on=" << joinery::gossip::config_of(host.identity()).compression << ';';
     };
-    const auto own = [&](extras::host& host) {
-        std::cout << host.argument("compress-gossip") << ';';
-        show(host);
-    };
     CHECK(program({}, {}, show).says("on=0;"));
     CHECK(program({}, {"--compress-gossip"}, show).says("on=1;"));
-    CHECK(program({}, {"--compress-gossip=zstd"}, own).says("zstd;on=0;"));
-    CHECK(program({{"COMPRESS_GOSSIP", "true"}}, {"--compress-gossip", "9"}, own).says("9;on=1;"));
 }
 
-TEST_CASE("--hand-on-ids reaches the identity, unless the program reads that flag") {
+TEST_CASE("--hand-on-ids reaches the identity") {
     const auto show = [](extras::host& host) {
         host.check_options();
         std::cout << "on=" << host.identity().hand_on_ids << ';';
     };
-    const auto own = [&](extras::host& host) {
-        std::cout << host.argument("hand-on-ids") << ';';
-        show(host);
-    };
     CHECK(program({}, {}, show).says("on=0;"));
     CHECK(program({}, {"--hand-on-ids"}, show).says("on=1;"));
     CHECK(program({{"HAND_ON_IDS", "true"}}, {"--hand-on-ids=false"}, show).says("on=0;"));
-    CHECK(program({}, {"--hand-on-ids=true"}, own).says("true;on=0;"));
-    CHECK(program({{"HAND_ON_IDS", "true"}}, {"--hand-on-ids=7,8"}, own).says("7,8;on=1;"));
 }
 
-TEST_CASE("--cluster is the host's unless the program reads it") {
+TEST_CASE("--cluster and --accept-cluster reach the identity") {
     const auto show = [](extras::host& host) {
         std::cout << host.identity().cluster << '+' << host.identity().accepted_cluster << ';';
     };
-    const auto own = [&](extras::host& host) {
-        std::cout << host.argument("cluster") << ';';
-        show(host);
-    };
     CHECK(program({{"ACCEPT_CLUSTER", "old"}}, {"--cluster=new"}, show).says("new+old;"));
-    CHECK(program({}, {"--cluster=redis"}, own).says("redis;joinery+;"));
 }
 
-TEST_CASE("--threads is the host's unless the program reads it") {
+TEST_CASE("--threads=0 is one thread for each core") {
     const auto show = [](extras::host& host) {
         std::cout << "threads=" << host.settings().threads << ';';
-    };
-    const auto own = [&](extras::host& host) {
-        std::cout << host.argument("threads") << ';';
-        show(host);
     };
     CHECK(program({}, {"--threads=3"}, show).says("threads=3;"));
     const std::string cores = std::to_string(std::thread::hardware_concurrency());
     CHECK(program({}, {"--threads=0"}, show).says("threads=" + cores + ";"));
-    CHECK(program({}, {"--threads=3"}, own).says("3;threads=1;"));
-    CHECK(program({{"THREADS", "2"}}, {"--threads=many"}, own).says("many;threads=2;"));
 }
 
 TEST_CASE("A log entry is one line in each format, whatever text it has") {

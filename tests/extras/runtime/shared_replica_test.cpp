@@ -167,42 +167,6 @@ TEST_CASE("undoing an oversized update keeps the local members of the state") {
     CHECK(replica.state().files.here == 2);
 }
 
-TEST_CASE_FIXTURE(machine, "a program's own --cluster is no label, unless it makes it one") {
-    const std::string data = "--data=" + place.path().string();
-    const std::array words{"shop", "--listen=127.0.0.1:0", "--cluster=east", data.c_str()};
-    extras::host host(static_cast<int>(words.size()), words.data(), parts());
-    const gossip::replica<service> early(host.identity());
-    gossip::identity who = host.identity();
-    who.cluster = host.argument("cluster");
-    const gossip::replica<service> labelled(who);
-    CHECK(has_logged("the cluster label in use is \"joinery\""));
-
-    const auto admits = [&](gossip::replica<service> replica, const char* label) {
-        gossip::identity other;
-        other.name = other.address = "bert";
-        other.seeds = {who.address};
-        other.secret = who.secret;
-        other.cluster = label;
-        gossip::replica<service> peer(other);
-        extras::datagram_buffer buffer;
-        const auto turn = [&](auto& from, auto& to, gossip::time_point now) {
-            from.tick(now);
-            while (const auto sent = from.poll_outgoing(buffer))
-                to.receive({}, std::span(buffer).first(sent->size), now);
-        };
-        for (gossip::time_point now{1s}; now < gossip::time_point(3s); now += 50ms) {
-            turn(replica, peer, now);
-            turn(peer, replica, now);
-        }
-        return replica.live_count() == 1 && peer.live_count() == 1;
-    };
-    CHECK(admits(early, "joinery"));
-    CHECK(admits(early, "east")); // a member of release 0.5
-    CHECK_FALSE(admits(early, "west"));
-    CHECK(admits(labelled, "east"));
-    CHECK_FALSE(admits(labelled, "joinery"));
-}
-
 constexpr const char* hand_over_warning = "stops before another member has confirmed";
 
 TEST_CASE_FIXTURE(machine, "a replica that stops first gives a peer all of its state") {

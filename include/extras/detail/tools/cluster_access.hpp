@@ -31,10 +31,9 @@ struct cluster_access {
         for (const std::string each : {"name", "expect", "zone", "status"})
             if (given.mentions(each)) throw usage_error("no such option: --" + each);
         host_settings member;
-        reader.read_older(member);
+        reader.read_basics(member);
         reader.read_encrypt(settings);
-        reader.read_cluster(settings);
-        reader.read_accept_cluster(settings);
+        reader.read_labels(settings);
         settings.seeds = member.seeds;
         settings.secret = member.secret.empty() ? member.data / "secret" : member.secret;
         const auto is_v6 = [](const std::string& seed) { return seed.starts_with('['); };

@@ -61,12 +61,6 @@ public:
         own_.state = affiliation::hash_of_state(name);
         own_.accepted_state = affiliation::hash_of_state(accepted);
     }
-    /// Takes the labels of these settings. Precondition: nobody has been greeted.
-    void relabel(const membership_config& of) {
-        keys_ = keyring(of.cluster, of.secret, of.accepted_secrets, of.former_secrets, of.code,
-                        of.accepted_cluster);
-        own_.cluster = wire::fnv1a(of.cluster);
-    }
     /// Without random bytes of the host, the time of the start makes two lives of a process differ.
     void begin(time_point told) {
         if (is_drawn_) return;

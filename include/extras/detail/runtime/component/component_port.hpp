@@ -65,7 +65,6 @@ public:
     using record_reader = std::function<std::vector<gossip::stored_record>()>;
     virtual void set_record_reader(const record_reader& read) = 0;
 
-    virtual void set_address(std::string& address) = 0;
     virtual bool caught_up() = 0;
     virtual std::vector<stream::job_wait> waits() = 0;
     virtual component_status status(status_format format, std::string_view name) = 0;

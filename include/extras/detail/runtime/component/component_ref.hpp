@@ -183,9 +183,6 @@ public:
         if constexpr (requires { its_.set_record_reader(read); }) its_.set_record_reader(read);
     }
 
-    void set_address([[maybe_unused]] std::string& address) override {
-        if constexpr (requires { its_.set_address(address); }) its_.set_address(address);
-    }
     bool caught_up() override {
         if constexpr (requires { static_cast<bool>(its_.caught_up()); })
             return static_cast<bool>(its_.caught_up());

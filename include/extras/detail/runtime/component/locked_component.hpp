@@ -36,7 +36,6 @@ public:
     void set_record_reader(const record_reader& read) override { hold()->set_record_reader(read); }
     /// The component was made after the program read its options, perhaps with an address of its
     /// own.
-    void set_address(std::string&) override {}
     bool caught_up() override { return hold()->caught_up(); }
     std::vector<stream::job_wait> waits() override { return hold()->waits(); }
     component_status status(status_format format, std::string_view name) override {

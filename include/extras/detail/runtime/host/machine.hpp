@@ -51,15 +51,17 @@ struct machine {
     std::optional<host_network> network;
     std::optional<host_disk> disk;
     host_pages pages{log};
-    bool has_run = false; ///< a component has had its first tick
 
     /// These functions throw usage_error, open also what a folder throws.
     void read(option_reader given) {
         options = std::move(given);
-        choose_log_format(); // first, since errors are written in it
+        options.read_log_format(settings); // first, since errors are written in it
+        log.configure(settings.name, settings.log_format);
         if (parts.is_ephemeral) settings.listen = "127.0.0.1:0";
-        options.read_older(settings);
-        spanning_tree_ = options.read_spanning_tree();
+        options.read_all(settings);
+        if (const auto spanning_tree = options.read_spanning_tree())
+            identity.overrides = std::make_shared<gossip::detail::host_overrides>(
+                gossip::detail::host_overrides{.spanning_tree = spanning_tree});
     }
     void open() {
         const bool has_default_name = settings.name.empty();
@@ -79,26 +81,22 @@ struct machine {
         if (settings.secret.empty()) settings.secret = settings.data / "secret";
         log.configure(settings.name, settings.log_format);
         check_name(settings.name);
+        check_label(settings.cluster);
+        if (settings.threads == 0) settings.threads = std::thread::hardware_concurrency();
         network.emplace(io, settings, log);
         if (!settings.status.empty()) pages.listen(io, settings.status);
         identity.name = settings.name;
         identity.seeds = settings.seeds;
         identity.zone = settings.zone;
         identity.expect = settings.expect;
+        identity.cluster = settings.cluster;
+        identity.accepted_cluster = settings.accept_cluster;
+        identity.hand_on_ids = settings.hand_on_ids;
+        identity.compression = settings.compress_gossip;
         secret_file secret(settings.secret);
-        secret_ = secret.read_or_make();
-        choose_address();
+        identity.secret = secret.read_or_make();
+        identity.address = advertised(settings.advertise, network->socket().at());
         choose_keys();
-        choose_cluster();
-        if (options.command_line().mentions("cluster")) {
-            label_ = std::make_shared<host_overrides>(
-                host_overrides{.spanning_tree = spanning_tree_, .label = settings.cluster});
-            identity.provisional_cluster = label_;
-        } else {
-            identity.provisional_cluster = overrides_without_label();
-        }
-        choose_threads();
-        choose_switches();
         if (parts.backend || has_url)
             pages.add_readiness_check([this] { return disk->is_failing() ? "writes fail" : ""; });
         else if (has_default_name)
@@ -109,23 +107,6 @@ struct machine {
         identity.stored = disk->take_records();
         warn(secret);
         log.flush();
-    }
-
-    /// The command line, for the program to read an option from. If the host has an option of that
-    /// name, it ignores it from now on.
-    arguments& claim(const std::string& name) {
-        // A program with a cipher knows of --encrypt: reading it must not turn it off.
-        if ((name != "encrypt" || !parts.cipher) && options.claim(name)) {
-            if (name == "log-format") choose_log_format();
-            if (name == "encrypt" || name == "accept-secret") choose_keys();
-            if (name == "cluster" || name == "accept-cluster") choose_cluster();
-            if (name == "cluster") withdraw_label();
-            if (name == "advertise") choose_address();
-            if (name == "threads") choose_threads();
-            if (name == "until-caught-up" || name == "hand-on-ids" || name == "compress-gossip")
-                choose_switches();
-        }
-        return options.command_line();
     }
 
     /// Warns of an advertised address that cannot lead to the socket from another machine.
@@ -139,8 +120,6 @@ struct machine {
     }
 
 private:
-    using host_overrides = gossip::detail::host_overrides;
-
     void open_disk(storage::any_backend backend) {
         const folder_options with{.on_result = [this] { sleep.wake(); },
                                   .wrap = parts.wrap_backend};
@@ -162,68 +141,8 @@ private:
                 log.warn("store_unavailable", failed.what());
             }
     }
-    void choose_log_format() {
-        options.tentatively("log-format", [&] { options.read_log_format(settings); });
-        log.configure(settings.name, settings.log_format);
-    }
-    void choose_address() {
-        options.tentatively("advertise", [&] {
-            options.read_advertise(settings);
-            identity.address = advertised(settings.advertise, network->socket().at());
-        });
-    }
-    void choose_cluster() {
-        options.tentatively("cluster", [&] { options.read_cluster(settings); });
-        options.tentatively("accept-cluster", [&] { options.read_accept_cluster(settings); });
-        identity.cluster = settings.cluster;
-        identity.accepted_cluster = settings.accept_cluster;
-    }
-    std::shared_ptr<const host_overrides> overrides_without_label() const {
-        if (!spanning_tree_.has_value()) return nullptr;
-        return std::make_shared<host_overrides>(host_overrides{.spanning_tree = spanning_tree_});
-    }
-    void withdraw_label() {
-        identity.provisional_cluster = overrides_without_label();
-        label_->replacement = settings.cluster;
-        const bool was_copied = label_.use_count() > 1;
-        if (was_copied && label_->label != settings.cluster) warn_of_label();
-    }
-    /// Follows the rule by which an engine corrects its label.
-    void warn_of_label() const {
-        const std::string flag = '"' + printable(label_->label) + '"';
-        const bool accepts_third =
-            !settings.accept_cluster.empty() && settings.accept_cluster != settings.cluster;
-        const std::string in_use =
-            has_run || accepts_third
-                ? flag + ", the value of that option"
-                : '"' + printable(settings.cluster) + "\", not " + flag +
-                      " (which a component keeps if it is made later from an earlier copy of the "
-                      "identity)";
-        log.warn("label_in_doubt",
-                 "the program has used host.identity() before it read its own --cluster, and the "
-                 "cluster label in use is " +
-                     in_use +
-                     ". Clusters with the same label and secret merge: give each its label in "
-                     "JOINERY_HOST_CLUSTER");
-    }
-    void choose_threads() {
-        options.tentatively("threads", [&] { options.read_threads(settings); });
-        if (settings.threads == 0) settings.threads = std::thread::hardware_concurrency();
-    }
-    void choose_switches() {
-        const auto choose = [&](const std::string& name, bool& into) {
-            options.tentatively(name, [&] { options.read_switch(name, into); });
-        };
-        choose("until-caught-up", settings.until_caught_up);
-        choose("hand-on-ids", settings.hand_on_ids);
-        identity.hand_on_ids = settings.hand_on_ids;
-        choose("compress-gossip", settings.compress_gossip);
-        identity.compression = settings.compress_gossip;
-    }
     void choose_keys() {
-        identity.secret = secret_;
-        identity.accepted_secrets.clear();
-        options.tentatively("accept-secret", [&] { read_accepted_secret(); });
+        read_accepted_secret();
         choose_encryption();
         // Only the cipher tells the two apart. Engines agree on the secret for repair if all have
         // them in the same order.
@@ -232,23 +151,19 @@ private:
                 other.swap(identity.secret);
     }
     void read_accepted_secret() try {
-        options.read_accept_secret(settings);
         if (settings.accept_secret.empty()) return;
         auto other = secret_file(settings.accept_secret).read();
-        if (other != secret_) identity.accepted_secrets.push_back(std::move(other));
+        if (other != identity.secret) identity.accepted_secrets.push_back(std::move(other));
     } catch (const storage::store_failure& failed) {
         throw usage_error(std::string("--accept-secret: ") + failed.what());
     }
     void choose_encryption() {
-        options.tentatively("encrypt", [&] {
-            options.read_encrypt(settings);
-            if (settings.encrypt == encryption::off) return;
-            if (!parts.cipher)
-                throw usage_error("--encrypt: this program has no cipher; it must give its host "
-                                  "one in extras::host_parts");
-            network->use_cipher(identity, parts.cipher);
-            identity.overhead = datagram_seal::overhead;
-        });
+        if (settings.encrypt == encryption::off) return;
+        if (!parts.cipher)
+            throw usage_error("--encrypt: this program has no cipher; it must give its host "
+                              "one in extras::host_parts");
+        network->use_cipher(identity, parts.cipher);
+        identity.overhead = datagram_seal::overhead;
     }
 
     /// A recreated container keeps its volume but gets a new host name.
@@ -275,10 +190,6 @@ private:
                                                  std::to_string(settings.receive_buffer) +
                                                  ": see sysctl net.core.rmem_max");
     }
-
-    std::vector<std::byte> secret_;         ///< of --secret
-    std::shared_ptr<host_overrides> label_; ///< of --cluster
-    std::optional<bool> spanning_tree_;     ///< of JOINERY_HOST_SPANNING_TREE
 };
 
 } // namespace joinery::extras::detail

@@ -12,7 +12,7 @@
 #include <initializer_list>
 #include <map>
 #include <optional>
-#include <set>
+#include <stdexcept>
 #include <string>
 #include <string_view>
 #include <unistd.h>
@@ -85,41 +85,61 @@ inline void check_name(const std::string& name) {
         throw usage_error("--name: 1 to 255 bytes without '/', and no '.' at the beginning");
 }
 
+inline void check_label(const std::string& label) {
+    if (label.empty()) throw usage_error("--cluster: the label is empty");
+}
+
 inline bool is_url(const std::string& data) {
     const std::size_t end = data.find_first_of(":/");
     return data.starts_with("sqlite:") || (end != data.npos && data.compare(end, 3, "://") == 0);
 }
 
+/// Whether only the host may read this option. A program that took --cluster for its own, for
+/// example, would also set the cluster's label with it.
+inline bool is_reserved_option(std::string_view name) {
+    constexpr std::array<std::string_view, 10> reserved{
+        "accept-cluster", "accept-secret", "advertise",  "cluster", "compress-gossip",
+        "encrypt",        "hand-on-ids",   "log-format", "threads", "until-caught-up"};
+    return std::ranges::contains(reserved, name);
+}
+
 /// The options of a host and of its program, from the command line and the environment.
 ///
-/// State      both sources; which of those options the program has read.
-/// Invariant  the options in claim() are newer than some programs that have options of these names.
-///            On the command line they are the host's unless the program reads them; in the
-///            environment they always are.
+/// State      both sources; which options have been read.
 class option_reader {
 public:
     option_reader() = default;
     option_reader(int argc, const char* const* argv)
-        : given_(argc, argv), variables_(host_variables()), is_empty_(false) {}
+        : given_(argc, argv), variables_(host_variables()) {}
 
     bool wants_help() { return given_.has_bare("help"); }
 
     arguments& command_line() { return given_; }
-    /// Claims an option for the program. Returns whether the host had been using it.
-    bool claim(const std::string& name) {
-        return (name == "advertise" || name == "encrypt" || name == "log-format" ||
-                name == "threads" || name == "accept-secret" || name == "until-caught-up" ||
-                name == "hand-on-ids" || name == "cluster" || name == "accept-cluster" ||
-                name == "compress-gossip") &&
-               given_.mentions(name) && claimed_.insert(name).second;
+    /// The same, for the program to read its own option. Throws std::invalid_argument if that is
+    /// reserved, whether or not it is given.
+    arguments& command_line_for(const std::string& name) {
+        if (is_reserved_option(name))
+            throw std::invalid_argument("--" + name + " is an option of the host: rename yours, " +
+                                        "or read the value from host.settings()");
+        return given_;
     }
-    bool is_claimed(const std::string& name) const { return claimed_.contains(name); }
 
-    /// These throw usage_error. An empty reader leaves the newer settings as they are.
-    void read_older(host_settings& into) {
+    /// These throw usage_error.
+    void read_all(host_settings& into) {
+        read_basics(into);
+        read_encrypt(into);
+        read_labels(into);
+        into.advertise = one("advertise", "");
+        into.accept_secret = one("accept-secret", "");
+        into.threads = wire::as_size(number_in(one("threads", "1"), "--threads", 1024));
+        into.until_caught_up = is_on("until-caught-up");
+        into.hand_on_ids = is_on("hand-on-ids");
+        into.compress_gossip = is_on("compress-gossip");
+    }
+    void read_basics(host_settings& into) {
         into.name = one("name", "");
         into.listen = one("listen", into.listen);
-        into.seeds = is_on_command_line("seed") ? given_.all("seed") : items_of(one("seed", ""));
+        into.seeds = given_.mentions("seed") ? given_.all("seed") : items_of(one("seed", ""));
         into.data = one("data", into.data);
         into.expect =
             wire::as_size(number_in(one("expect", "0"), "--expect", std::uint64_t{1} << 20U));
@@ -127,37 +147,19 @@ public:
         into.secret = one("secret", "");
         into.status = one("status", "");
     }
-    void read_advertise(host_settings& into) {
-        if (!is_empty_) into.advertise = one("advertise", "");
-    }
-    void read_accept_secret(host_settings& into) {
-        if (!is_empty_) into.accept_secret = one("accept-secret", "");
-    }
-    void read_cluster(host_settings& into) {
-        if (!is_empty_) into.cluster = one("cluster", host_settings().cluster);
-        if (into.cluster.empty()) throw usage_error("--cluster: the label is empty");
-    }
-    void read_accept_cluster(host_settings& into) {
-        if (!is_empty_) into.accept_cluster = one("accept-cluster", "");
+    void read_labels(host_settings& into) {
+        into.cluster = one("cluster", host_settings().cluster);
+        check_label(into.cluster);
+        into.accept_cluster = one("accept-cluster", "");
     }
     void read_encrypt(host_settings& into) {
-        if (is_on_command_line("encrypt") && !given_.has("encrypt") && given_.has_bare("encrypt"))
+        if (!given_.has("encrypt") && given_.has_bare("encrypt"))
             into.encrypt = encryption::require;
-        else if (!is_empty_)
+        else
             into.encrypt = choice<encryption>("encrypt", {"off", "accept", "send", "require"});
     }
     void read_log_format(host_settings& into) {
-        if (!is_empty_)
-            into.log_format = choice<log_format>("log-format", {"brief", "text", "json"});
-    }
-    void read_threads(host_settings& into) {
-        if (!is_empty_)
-            into.threads = wire::as_size(number_in(one("threads", "1"), "--threads", 1024));
-    }
-    void read_switch(const std::string& name, bool& into) {
-        if (is_empty_) return;
-        into = (is_on_command_line(name) && given_.has_bare(name)) ||
-               choice<bool>(name, {"false", "true"});
+        into.log_format = choice<log_format>("log-format", {"brief", "text", "json"});
     }
     /// Only a variable, since a program may have a flag of this name. Nothing if it is unset.
     std::optional<bool> read_spanning_tree() const {
@@ -168,22 +170,8 @@ public:
             throw usage_error(variable + ": not one of false, true: " + redacted(word));
         return word == "true";
     }
-    /// Calls f(). Defers its usage_error to check() if the program may still claim the option.
-    template <class F>
-    void tentatively(const std::string& name, F f) {
-        errors_.erase(name);
-        try {
-            f();
-        } catch (const usage_error& failed) {
-            if (!is_on_command_line(name)) throw;
-            errors_[name] = failed.what();
-        }
-    }
-    /// Throws a deferred error, or one for an unknown option.
-    void check() const {
-        if (!errors_.empty()) throw usage_error(errors_.begin()->second);
-        given_.check_all_known();
-    }
+    /// Throws usage_error for an unknown option.
+    void check() const { given_.check_all_known(); }
 
     /// The variables JOINERY_HOST_* that belong to no option.
     std::vector<std::string> unknown_variables() const {
@@ -204,16 +192,16 @@ public:
         const auto end = (std::min)(error.find_first_of(": "), error.size());
         if (!error.substr(end).starts_with(':')) return error; // it is not about a value
         const std::string name = error.substr(2, end - 2);
-        if (is_on_command_line(name) || !variables_.contains(variable_of(name))) return error;
+        if (given_.mentions(name) || !variables_.contains(variable_of(name))) return error;
         return variable_of(name) + error.substr(end);
     }
 
 private:
-    bool is_on_command_line(const std::string& name) const {
-        return given_.mentions(name) && !is_claimed(name);
+    bool is_on(const std::string& name) {
+        return given_.has_bare(name) || choice<bool>(name, {"false", "true"});
     }
     std::string one(const std::string& name, const std::string& otherwise) {
-        if (is_on_command_line(name)) return given_.one(name, otherwise);
+        if (given_.mentions(name)) return given_.one(name, otherwise);
         const auto at = variables_.find(variable_of(name));
         return at == variables_.end() ? otherwise : at->second;
     }
@@ -230,9 +218,6 @@ private:
 
     arguments given_;
     std::map<std::string, std::string> variables_;
-    std::set<std::string> claimed_;
-    std::map<std::string, std::string> errors_; ///< by option
-    bool is_empty_ = true;
 };
 
 } // namespace joinery::extras::detail
