@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 // What workers take from each other: their progress, cuts, and the messages that fetch cuts.
-#include <stream/detail/v0_2/blob_exchange.hpp>
 #include <stream/detail/worker/checkpoint_request.hpp>
 #include <stream/detail/worker/job_checkpoint.hpp>
 #include <stream/detail/worker/transfers.hpp>
@@ -13,7 +12,6 @@
 #include <chrono>
 #include <deque>
 #include <optional>
-#include <string>
 #include <utility>
 
 namespace cuts_target {
@@ -26,7 +24,6 @@ namespace crdt = joinery::crdt;
 namespace gossip = joinery::gossip;
 namespace stream = joinery::stream;
 namespace wire = joinery::wire;
-using stream::detail::blob_exchange;
 using stream::detail::job_checkpoint;
 
 // Two values that any bytes give join lawfully, and are written as they were read.
@@ -48,59 +45,6 @@ void read_cut(fuzz::view in) {
     if (!found) return;
     fuzz::require(found->head().before.offset < found->offset(), "a cut that goes back");
     fuzz::require(found->increment().size() + found->image().size() < in.size(), "payload");
-}
-
-struct datagrams {
-    fuzz::bytes buffer = fuzz::bytes(1400);
-
-    template <class Find>
-    std::optional<std::pair<std::string, fuzz::view>> next(blob_exchange& from, Find find) {
-        const auto sent = from.poll_outgoing(buffer, find);
-        if (!sent) return std::nullopt;
-        fuzz::require(sent->size <= buffer.size(), "a datagram above the limit");
-        return std::pair(sent->to, fuzz::view(buffer).first(sent->size));
-    }
-};
-
-// After anything that one peer sends, another one can still give what is wanted.
-void exchange(fuzz::source& in) {
-    static const fuzz::bytes whole(20'000, std::byte{7});
-    static const wire::digest root = wire::content_digest(whole);
-    const wire::mac key = blob_exchange::key_of({});
-    blob_exchange asker({}, {}), good({}, {});
-    datagrams box;
-    const auto none = [](const wire::digest&) -> const fuzz::bytes* { return nullptr; };
-    const auto all = [](const wire::digest& of) { return of == root ? &whole : nullptr; };
-    asker.want(root, {"liar", "good"});
-    gossip::time_point now{1h};
-    for (int steps = 0; steps < 2000; ++steps, now += 10ms) {
-        asker.tick(now);
-        if (!in.empty()) { // kind, whether it is about what is wanted, the rest
-            fuzz::bytes datagram(10);
-            datagram.push_back(static_cast<std::byte>(in.below(4)));
-            if (in.below(8) != 0) {
-                wire::writer w;
-                root.write(w);
-                const auto name = w.take();
-                datagram.insert(datagram.end(), name.begin(), name.end());
-            }
-            const auto part = in.part();
-            datagram.insert(datagram.end(), part.begin(), part.end());
-            datagram[0] = std::byte{'J'};
-            datagram[1] = std::byte{'B'};
-            wire::detail::store_le(datagram.data() + 2, key(fuzz::view(datagram).subspan(10)).lo);
-            fuzz::bounded(datagram.size(), 1024, "memory of a datagram",
-                          [&] { asker.receive("liar", datagram, now); });
-        }
-        while (const auto sent = box.next(asker, none))
-            if (sent->first == "good") good.receive("asker", sent->second, now);
-        while (const auto sent = box.next(good, all)) asker.receive("good", sent->second, now);
-        if (const auto come = asker.poll_arrived()) {
-            fuzz::require(come->second == whole, "other bytes");
-            return;
-        }
-    }
-    fuzz::require(false, "what is wanted does not come any more");
 }
 
 // Any bytes as an answer, and as a question to a worker that has its cuts.
@@ -135,7 +79,7 @@ struct channels {
     std::deque<gossip::channel_event> out;
 };
 
-// The same as `exchange` for the messages of a channel.
+// After anything that one peer sends, another one can still give what is wanted.
 void transfer(fuzz::source& in) {
     using transfers = stream::detail::transfers<channels>;
     static const fuzz::bytes whole(70'000, std::byte{7});
@@ -175,15 +119,14 @@ void transfer(fuzz::source& in) {
 // Input: what it is; its bytes.
 void run(const std::uint8_t* data, std::size_t size) {
     fuzz::source in(std::as_bytes(std::span(data, size)));
-    const std::size_t which = in.below(5);
+    const std::size_t which = in.below(4);
     if (which == 0) {
         const auto first = in.part();
         read_progress(first, in.all());
     }
     if (which == 1) read_cut(in.all());
-    if (which == 2) exchange(in);
-    if (which == 3) transfer(in);
-    if (which == 4) {
+    if (which == 2) transfer(in);
+    if (which == 3) {
         const auto answer = in.part();
         request_cuts(answer, in.all());
     }

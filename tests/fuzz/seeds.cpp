@@ -213,21 +213,18 @@ void write_cuts(folder to) {
     fuzz::bytes one{std::byte{1}};
     one.insert(one.end(), cut.begin(), cut.end());
     to.add(one);
-    fuzz::bytes piece{std::byte{2}, std::byte{2}, std::byte{1}};
-    append_part(piece, fuzz::bytes(30, std::byte{1}));
-    to.add(piece);
     // 600 bytes of 7 at offset 0, as the last piece, compressed and with a wrong hash
     fuzz::wire::writer w;
     for (const unsigned each : {0U, 0U, 600U}) w.varint(each);
     w.fixed64(0);
     for (const unsigned each : {100U, 7U, 250U, 7U, 250U, 7U})
         w.u8(static_cast<std::uint8_t>(each));
-    fuzz::bytes message{std::byte{3}, std::byte{2}, std::byte{1}};
+    fuzz::bytes message{std::byte{2}, std::byte{2}, std::byte{1}};
     append_part(message, w.take());
     to.add(message);
     w.varint(cut.size());
     w.raw(cut);
-    fuzz::bytes answer{std::byte{4}};
+    fuzz::bytes answer{std::byte{3}};
     append_part(answer, w.take());
     const auto question = stream::detail::checkpoint_request<>{{}, {20, {}}, 0, {}}.encode();
     answer.insert(answer.end(), question.begin(), question.end());

@@ -3,8 +3,6 @@
 #include <crdt/g_set.hpp>
 #include <crdt/pn_counter.hpp>
 #include <crdt/struct.hpp>
-#include <stream/detail/v0_2/blob_exchange.hpp>
-#include <stream/detail/v0_2/legacy_exchange.hpp>
 #include <stream/detail/worker/checkpoint_request.hpp>
 #include <stream/detail/worker/job_checkpoint.hpp>
 #include <stream/detail/worker/piece_codec.hpp>
@@ -21,7 +19,6 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <functional>
 #include <map>
 #include <optional>
 #include <span>
@@ -36,7 +33,6 @@ namespace {
 
 using namespace joinery;
 using namespace std::chrono_literals;
-using stream::detail::blob_exchange;
 using stream::detail::job_checkpoint;
 using bytes = std::vector<std::byte>;
 
@@ -46,57 +42,6 @@ bytes blob(std::size_t size, std::uint8_t seed) {
         made[i] = static_cast<std::byte>((i * 7 + i / 256 + seed) % 251);
     return made;
 }
-
-/// One that fetches, and others that answer as a test says.
-class fetching {
-public:
-    /// What a peer sends for a question about a blob; `lets` says whether its n-th datagram leaves.
-    struct peer {
-        std::map<wire::digest, bytes> has;
-        std::function<bool(int)> lets = [](int) { return true; };
-        blob_exchange exchange{{}, {}};
-        int sent = 0;
-    };
-
-    peer& operator[](const std::string& name) { return peers_[name]; }
-    blob_exchange& asker() { return asker_; }
-
-    /// The bytes, if they come within half a minute.
-    std::optional<bytes> wait_for(const wire::digest& root) {
-        for (int steps = 0; steps < 6000; ++steps, now_ += 5ms) {
-            asker_.tick(now_);
-            while (auto sent = poll(asker_, nullptr)) answer(*sent);
-            while (auto come = asker_.poll_arrived())
-                if (come->first == root) return std::move(come->second);
-        }
-        return std::nullopt;
-    }
-
-private:
-    using datagram = std::pair<std::string, bytes>;
-
-    static std::optional<datagram> poll(blob_exchange& from, const peer* of) {
-        bytes buffer(1400);
-        const auto sent = from.poll_outgoing(buffer, [&](const wire::digest& root) {
-            const auto at = of->has.find(root);
-            return at == of->has.end() ? nullptr : &at->second;
-        });
-        if (!sent) return std::nullopt;
-        buffer.resize(sent->size);
-        return datagram{sent->to, std::move(buffer)};
-    }
-
-    void answer(const datagram& question) {
-        peer& to = peers_[question.first];
-        to.exchange.receive("asker", question.second, now_);
-        while (const auto reply = poll(to.exchange, &to))
-            if (to.lets(to.sent++)) asker_.receive(question.first, reply->second, now_);
-    }
-
-    blob_exchange asker_{{}, {}};
-    std::map<std::string, peer> peers_;
-    gossip::time_point now_ = gossip::time_point{} + 1h;
-};
 
 bytes some_cut() {
     stream::detail::checkpoint_header head;
@@ -250,68 +195,6 @@ TEST_CASE("a compressed piece yields its own bytes, within the limits, or nothin
     other.back() = std::byte{1};
     CHECK(!read(other));
     CHECK(codec.format() == 0);
-}
-
-TEST_CASE("cuts come from a worker of release 0.2, however fast it makes new ones") {
-    auto mine = index_of(2);
-    const auto theirs = index_of(30);
-    stream::detail::legacy_exchange<> ours({}, {}), old({}, {});
-    std::vector<gossip::peer> members(1);
-    members[0].address = "peer";
-    gossip::time_point now{1h};
-    bytes buffer(1400);
-    ours.set_members(members);
-    old.set_members(members);
-    for (std::uint64_t top = 10; top < 18; ++top, now += 10ms) {
-        ours.request_chain({}, {}, top_of(theirs, top), 2, {"peer"});
-        ours.send_requests();
-        while (const auto sent = old.poll_outgoing(buffer, theirs))
-            CHECK(ours.receive("peer", std::span(buffer).first(sent->size), now));
-        ours.tick(mine, now, [&](job_checkpoint next) { mine.add(std::move(next), true); });
-        while (const auto sent = ours.poll_outgoing(buffer, mine))
-            CHECK(old.receive("peer", std::span(buffer).first(sent->size), now));
-    }
-    CHECK(mine.between({}, 3, top_of(theirs, 10)).size() == 7);
-    members[0].takes_messages = true;
-    ours.set_members(members);
-    CHECK(!ours.receive("peer", buffer, now));
-}
-
-TEST_CASE("who sends wrong bytes and falls silent does not keep a cut from coming") {
-    const bytes right = blob(50'000, 1);
-    const wire::digest root = wire::content_digest(right);
-    fetching some;
-    some["good"].has[root] = right;
-    auto& liar = some["liar"];
-    SUBCASE("of another length") {
-        liar.has[root] = blob(70'000, 2);
-        liar.lets = [](int n) { return n == 0; };
-    }
-    SUBCASE("of the same length") {
-        liar.has[root] = blob(50'000, 2);
-        liar.lets = [](int n) { return n == 0; };
-    }
-    SUBCASE("now and then") {
-        liar.has[root] = blob(50'000, 2);
-        liar.lets = [](int n) { return n % 40 == 0; };
-    }
-    SUBCASE("all of them") { liar.has[root] = blob(50'000, 2); }
-    SUBCASE("none") {
-        liar.lets = [](int) { return false; };
-    }
-    some.asker().want(root, {"liar", "good"});
-    CHECK(some.wait_for(root) == right);
-}
-
-TEST_CASE("cuts that nobody sends do not keep others from coming") {
-    const bytes right = blob(50'000, 1);
-    const wire::digest root = wire::content_digest(right);
-    fetching some;
-    some["good"].has[root] = right;
-    some["silent"].lets = [](int) { return false; };
-    for (std::uint64_t i = 0; i < 20; ++i) some.asker().want({0, i}, {"silent"});
-    some.asker().want(root, {"good"});
-    CHECK(some.wait_for(root) == right);
 }
 
 TEST_CASE("a cut that was damaged anywhere is none, or another one") {

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 // Has generated cases.
-#include <stream/detail/v0_2/blob_exchange.hpp>
 #include <stream/detail/worker/cluster_view.hpp>
 
 #include "../support/run_lengths.hpp"
@@ -41,29 +40,13 @@ TEST_CASE("the numbers of partitions of two workers differ by one at most") {
     }
 }
 
-TEST_CASE("while a worker of release 0.2 is there, partitions are shared by its rule") {
+TEST_CASE("each worker announces that it balances partitions, as workers of 0.9 need") {
     using stream::detail::cluster_view;
-    const auto owners = [](std::uint64_t seed, std::uint64_t older) {
-        stream::progress known;
-        std::vector<gossip::peer> members(3);
-        for (std::uint64_t i = 0; i < 3; ++i) {
-            members[i].id = crdt::replica_id::of("w", i);
-            members[i].verified = true;
-            stream::worker_word info;
-            info.disk = wire::mix(seed, i);
-            if (i >= older) info.bases = {cluster_view::supports_rebalance};
-            known.runs.update(members[i].id, members[i].id,
-                              [&](auto& one, auto by) { return one.assign(by, info); });
-        }
-        return cluster_view(known, members, members[0].id).owners({}, 4);
-    };
-    int levelled = 0;
-    for (std::uint64_t seed = 0; seed < 50; ++seed) {
-        CAPTURE(seed);
-        CHECK(owners(seed, 1) == owners(seed, 3));
-        levelled += owners(seed, 0) != owners(seed, 3) ? 1 : 0;
-    }
-    CHECK(levelled > 0);
+    cluster one(1, 1, input(2, {"w"}), {.copies = 1});
+    one.net().run_for(1s);
+    const worker& it = one.net().engine(0).it();
+    const cluster_view view(it.state(), {}, it.self());
+    CHECK(std::ranges::contains(view.all().at(0).info.bases, cluster_view::supports_rebalance));
 }
 
 TEST_CASE("a worker's newest word counts, although the one before it is missing") {
@@ -101,16 +84,6 @@ TEST_CASE("workers whose datagrams come from other addresses than their own fini
     REQUIRE(net.run_until([&] { return net.engine(0).it().finished(); }, 20s));
     CHECK(all.out.wrong == "");
     CHECK(all.out.partitions.size() == 4);
-
-    // A question with the right code from where no member sends is not answered.
-    stream::detail::blob_exchange stranger({}, {});
-    stranger.want({1, 2}, {"node0"});
-    stranger.tick(net.now());
-    std::vector<std::byte> question(1400);
-    const auto nothing = [](auto&) { return static_cast<std::vector<std::byte>*>(nullptr); };
-    question.resize(stranger.poll_outgoing(question, nothing).value().size);
-    CHECK(net.engine(0).receive("node9", question, net.now()).status ==
-          gossip::receipt::status::stale);
 }
 
 TEST_CASE("workers wait for as many as they expect, but not for longer than their patience") {

@@ -49,7 +49,7 @@ public:
         owners_.clear();
         if (shards_.empty()) return;
         for (const cluster_view::member& each : cluster.all())
-            if (each.has_channel && is_live(each.info.line)) others_.push_back(each.run);
+            if (!each.is_self() && is_live(each.info.line)) others_.push_back(each.run);
         owners_ = cluster.owners(own, partitions);
     }
 

@@ -32,28 +32,28 @@ public:
         crdt::replica_id run;
         std::string address; ///< empty: this process
         worker_word info;
-        bool has_channel = false; ///< false for this process and for release 0.2
+
+        bool is_self() const { return address.empty(); }
     };
     struct worker_claim {
         const member* by;
         stream::claim claim;
     };
 
-    /// A feature flag, sent among a worker's savepoint ids: release 0.2 cannot decode a new field,
-    /// but ignores an unknown id.
+    /// A flag among a worker's savepoint ids. Workers of 0.9 use rebalance() only if all have it,
+    /// and two rules side by side would leave partitions without an owner.
     static constexpr std::uint64_t supports_rebalance = 2;
 
     basic_cluster_view(const progress& state, std::span<const gossip::peer> members,
                        crdt::replica_id self) {
-        const auto add = [&](crdt::replica_id run, const std::string& address, bool has_channel) {
+        const auto add = [&](crdt::replica_id run, const std::string& address) {
             const auto* published = state.runs.find(run);
             if (published == nullptr || published->current().empty()) return;
-            members_.push_back({run, address, published->current().back(), has_channel});
+            members_.push_back({run, address, published->current().back()});
         };
-        add(self, {}, false);
+        add(self, {});
         for (const gossip::peer& each : members)
-            if (each.live() && each.verified && each.id != self)
-                add(each.id, each.address, each.takes_messages);
+            if (each.live() && each.verified && each.id != self) add(each.id, each.address);
         std::ranges::sort(members_, {}, &member::run);
         for (const claim_key& key : state.claims.keys()) {
             const member* by = find(key.run);
@@ -99,8 +99,7 @@ public:
     }
 
     /// Assigns each partition to a worker of `line`: the best-ranked disk that has capacity left.
-    /// Once all workers support rebalance(), their loads differ by one at most. Until then none
-    /// uses it, since two rules side by side would leave partitions without an owner.
+    /// Their loads differ by one at most.
     std::map<std::uint32_t, crdt::replica_id> owners(const stream::line& line,
                                                      std::uint32_t partitions) const {
         std::map<std::uint64_t, const member*> candidates; // by disk
@@ -126,7 +125,7 @@ public:
                 assigned.erase(last);
             }
         }
-        if (all_support_rebalance(line)) rebalance(assignment, partitions / candidates.size());
+        rebalance(assignment, partitions / candidates.size());
         std::map<std::uint32_t, crdt::replica_id> found;
         for (const auto& [disk, assigned] : assignment)
             for (const auto& [its_rank, p] : assigned) found[p] = candidates.at(disk)->run;
@@ -137,13 +136,6 @@ private:
     using preference = std::pair<std::uint64_t, std::uint64_t>;      ///< rank, disk
     using share = std::set<std::pair<std::uint64_t, std::uint32_t>>; ///< rank, partition
     using shares = std::map<std::uint64_t, share>;                   ///< by disk
-
-    bool all_support_rebalance(const stream::line& line) const {
-        return std::all_of(members_.begin(), members_.end(), [&](const member& each) {
-            return each.info.line != line ||
-                   std::ranges::count(each.info.bases, supports_rebalance) != 0;
-        });
-    }
 
     // A disk below `minimum` takes its best-ranked partitions from the disks above it.
     static void rebalance(shares& assignment, std::size_t minimum) {

@@ -1,12 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../../gossip/identity.hpp"
 #include "../../../gossip/peer.hpp"
 #include "../../../wire/hash.hpp"
 #include "../../progress.hpp"
 #include "../../worker_options.hpp"
-#include "../v0_2/legacy_exchange.hpp"
 #include "checkpoint_request.hpp"
 #include "checkpoint_store.hpp"
 #include "cluster_view.hpp"
@@ -18,7 +16,6 @@
 #include <cstdint>
 #include <map>
 #include <set>
-#include <string>
 #include <utility>
 #include <vector>
 
@@ -34,8 +31,7 @@ namespace joinery::stream::detail {
 template <class = void> // so that only a program with a worker compiles it
 class basic_replicator {
 public:
-    basic_replicator(const gossip::identity& who, const worker_options& options)
-        : legacy_(who, options), options_(options) {}
+    explicit basic_replicator(const worker_options& options) : options_(options) {}
 
     /// `owned`: this worker's partitions. `savepoints`: see savepoint_tracker::pinned.
     void replicate(checkpoint_store& store, shared_progress& shared, peer_transfers& peers,
@@ -69,7 +65,6 @@ public:
             if (top.offset != 0 && is_replica(store, shared, cluster, each.partition, owned, 0))
                 fetch_chain({{each.line, each.partition}, top, top.offset}, top.root);
         }
-        legacy_.send_requests();
         peers.expire();
     }
 
@@ -108,9 +103,6 @@ public:
             });
         }
     }
-
-    legacy_exchange<>& legacy() { return legacy_; }
-    const legacy_exchange<>& legacy() const { return legacy_; }
 
 private:
     // Why a chain is fetched; part of its topic. A savepoint uses its root.
@@ -184,20 +176,10 @@ private:
         const auto next = store.index().newest_missing(target.track, top, target.base);
         if (!next) return true;
         std::vector<crdt::replica_id> from;
-        std::vector<std::string> legacy_peers;
-        for (const auto& [by, claimed] : cluster.claims_on(target.track)) {
-            if (claimed.newest().offset < next->offset || by->address.empty()) continue;
-            if (by->has_channel)
-                from.push_back(by->run);
-            else
-                legacy_peers.push_back(by->address);
-        }
+        for (const auto& [by, claimed] : cluster.claims_on(target.track))
+            if (claimed.newest().offset >= next->offset && !by->is_self()) from.push_back(by->run);
         const auto query = request::of(store.index(), target.track, *next, target.base);
-        if (peers.request_from(what, from, query.encode())) return true;
-        if (!legacy_peers.empty())
-            legacy_.request_chain(what.name, target.track, *next, target.base,
-                                  std::move(legacy_peers));
-        return false;
+        return peers.request_from(what, from, query.encode());
     }
 
     bool has_preferred_replicas(const checkpoint_store& store, const shared_progress& shared,
@@ -218,7 +200,6 @@ private:
         std::size_t extra_replicas = 0;
     };
 
-    legacy_exchange<> legacy_;
     std::map<track, stall> stalls_;
     worker_options options_;
 };

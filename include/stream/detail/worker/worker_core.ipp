@@ -60,7 +60,7 @@ public:
           peers_(wire::mix(who.random(0), who.started_ms), options_),
           savepoints_(options_),
           archive_(options_.archive ? options_.archive() : nullptr),
-          replicator_(who, options_),
+          replicator_(options_),
           expected_((std::max)(who.expect, std::size_t{2})),
           is_alone_(who.seeds.empty() && who.expect <= 1) {
         shared_.engine().merge_local(store_.saved());
@@ -145,27 +145,18 @@ public:
 
     gossip::receipt receive(std::string_view from, std::span<const std::byte> datagram,
                             time_point now) override {
-        using outcome = enum gossip::receipt::status;
-        if (blob_exchange::is_mine(datagram)) {
-            if (!replicator_.legacy().receive(from, datagram, now)) return {outcome::stale};
-            shared_.mark_dirty();
-            return {};
-        }
         const auto taken = shared_.engine().receive(from, datagram, now);
-        if (gossip::is_message(datagram)) {
+        if (gossip::is_message(datagram))
             receive_messages(now);
-        } else {
-            if (taken.status == outcome::ok)
-                replicator_.legacy().learn_source(from, shared_.engine(), now);
+        else
             shared_.mark_dirty_if_changed();
-        }
         return taken;
     }
 
     time_point next_deadline() const override {
         const auto archive_poll = now_ + std::chrono::milliseconds(5); // the archive is polled
         return (std::min)({shared_.engine().next_deadline(), peers_.channels().next_deadline(),
-                           replicator_.legacy().next_deadline(), next_reconcile(),
+                           next_reconcile(),
                            store_.archive().is_busy() ? archive_poll : (time_point::max)(),
                            live_ ? live_->next_deadline() : (time_point::max)()});
     }
@@ -179,8 +170,7 @@ public:
             return live_ ? live_->serve_pane(pane_request::named(what.name))
                          : std::vector<std::byte>{};
         });
-        if (auto next = channels.poll_outgoing(shared_.engine(), buffer)) return next;
-        return replicator_.legacy().poll_outgoing(buffer, store_.index());
+        return channels.poll_outgoing(shared_.engine(), buffer);
     }
 
     void leave() override {
@@ -284,9 +274,6 @@ private:
             reconcile(job);
             waits_.report(events_, now);
         }
-        replicator_.legacy().tick(store_.index(), now, [&](job_checkpoint next) {
-            store_.add(shared_, std::move(next));
-        });
     }
 
     void receive_messages(time_point now) {
@@ -305,7 +292,6 @@ private:
         reconciled_at_ = now_;
         shared_.clear_dirty();
         const auto present = shared_.engine().members();
-        replicator_.legacy().set_members(present);
         if (store_.is_failing()) waits_.note(wait_reason::disk, {}, wait_list::soon);
         if (!store_.has_disk_id()) return;
         shared_.publish_info();
