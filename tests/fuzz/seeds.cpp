@@ -328,9 +328,9 @@ void write_checkpointer(folder to) {
             (append_part(seed, fuzz::wire::encode_nested(value)), ...);
         };
         step(0, own, at);
-        step(1, 2, inner::message{share});
+        step(1, 2, inner::message{share, {at.token()}});
         auto news = inner::notice::of(at, joinery::stream::epoch_kind::regular);
-        for (; news.epoch <= 2; ++news.epoch) step(1, 1, inner::message{news});
+        for (; news.epoch <= 2; ++news.epoch) step(1, 1, inner::message{news, {at.token()}});
         step(2, 3 - own, inner::call{});
         step(2, 3 - own, inner::call{inner::call::kind::ready, 1, 0, inner::worker_state{}});
         step(1, 2, inner::message{share, inner::message_extension{at.token(), true, {"in"}}});

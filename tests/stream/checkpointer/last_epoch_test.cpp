@@ -2,9 +2,6 @@
 // The check of the objects before a last epoch, and the wait for their repair.
 #include "../support/stored_cluster.hpp"
 
-#include <stream/detail/checkpointer/last_epoch_gate.hpp>
-#include <stream/detail/checkpointer/transport.hpp>
-
 #include <array>
 
 namespace last_epoch_test {
@@ -264,64 +261,6 @@ TEST_CASE_FIXTURE(journaled_job,
     SUBCASE("large ones until they exceed any repair") { repair_bytes = state_bytes; }
     CHECK(stop(0) < 2 * options.epoch_timeout.value());
     CHECK(has_logged("is missing"));
-}
-
-/// What a worker with these capabilities receives of a notice that asks for a check.
-inner::message notice_for(std::uint64_t capabilities) {
-    inner::context shared{.options = {.job = "job"}, .codec = {}, .now = {}};
-    const auto settings_of = [](const char* name) {
-        gossip::config settings;
-        settings.name = settings.address = name;
-        settings.seeds = {"leader"};
-        settings.max_messages = 1;
-        return settings;
-    };
-    inner::transport leader(shared, settings_of("leader"), 1);
-    inner::transport member(shared, settings_of("member"), 2);
-    leader.post({&member.self, 1},
-                {inner::notice{}, inner::message_extension{}, inner::check_state{.check = 1}});
-    const auto turn = [&](inner::transport& from, inner::transport& to) {
-        from.tick(shared.now);
-        from.pulse();
-        std::array<std::byte, 2048> buffer{};
-        while (const auto sent = from.poll_outgoing(buffer))
-            to.receive(from.self.address, std::span(buffer).first(sent->size), shared.now);
-    };
-    for (int round = 0; round < 100 && member.messages.empty(); ++round, shared.now += 50ms) {
-        turn(leader, member);
-        member.send(leader.self.id,
-                    {.what = inner::call::kind::ready,
-                     .state = inner::worker_state{.capabilities = capabilities, .store = {}}});
-        turn(member, leader);
-    }
-    REQUIRE(member.messages.size() == 1);
-    return member.messages.front().second;
-}
-
-TEST_CASE("a worker of an earlier release gets no field that it cannot read") {
-    CHECK(notice_for(inner::capability::all).checks);
-    const inner::message for_release_06 = notice_for(3);
-    CHECK(for_release_06.extension);
-    CHECK(!for_release_06.checks);
-    CHECK(!notice_for(0).extension);
-}
-
-TEST_CASE("a last epoch waits for no check of a member of an earlier release") {
-    inner::context shared{.options = {.job = "job"}, .codec = {}, .now = {}};
-    inner::head_link link(shared);
-    testing::memory_store store;
-    link.read_if_due(1s);
-    while (auto next = inner::pop_front(shared.requests)) {
-        next->perform(store);
-        link.answered(*next);
-    }
-    inner::last_epoch_gate gate(shared, link);
-    gate.on_report(0, false, inner::check_state{});
-    gate.on_report(1, false, std::nullopt);
-    REQUIRE(gate.advance(true, false));
-    CHECK(!gate.is_open());
-    gate.on_report(0, false, inner::check_state{.check = gate.check()});
-    CHECK(gate.is_open());
 }
 
 } // namespace last_epoch_test

@@ -74,17 +74,16 @@ private:
         std::ranges::sort(times);
         const std::uint64_t usual = (std::max)(times[(times.size() - 1) / 2], timeout_ms);
         const auto is_straggler = [&](const reply* it) {
-            return it->restore_ms() / straggler_factor > usual && it->state->is_loading;
+            return it->restore_ms() / straggler_factor > usual && it->state.is_loading;
         };
         return std::erase_if(chosen_, is_straggler) != 0;
     }
     /// The leader merges all summaries, so it is one of the members that know most fields: the
     /// preferred one, or else the oldest.
     void choose_leader(std::optional<crdt::replica_id> preferred) {
-        const auto has_state = [](const reply* it) { return it->state.has_value(); };
-        if (chosen_.empty() || !std::ranges::all_of(chosen_, has_state)) return;
+        if (chosen_.empty()) return;
         const auto leader = std::ranges::max_element(chosen_, {}, [&](const reply* it) {
-            return std::pair(it->state->summary_fields, it->worker.id == preferred);
+            return std::pair(it->state.summary_fields, it->worker.id == preferred);
         });
         std::rotate(chosen_.begin(), leader, leader + 1);
     }

@@ -258,22 +258,20 @@ private:
         return !read_probe_.has_failed() || link.unchanged_for() > shared.options.head_timeout;
     }
     call reply_to(const call& question) const {
-        const bool is_extended = (question.value & capability::extended_calls) != 0;
-        // A caller of release 0.5 cannot tell a slow restore from a hung one.
-        const bool is_hung = restore.ignored_for() > restore_timeout_ / 2 ||
-                             (restore.is_running() && restore.elapsed() > restore_timeout_ &&
-                              !(is_extended && as_member));
+        // The caller judges a member's restore by comparing it with the others.
+        const bool is_hung =
+            restore.ignored_for() > restore_timeout_ / 2 ||
+            (!as_member && restore.is_running() && restore.elapsed() > restore_timeout_);
         const bool is_ready = can_read() && probe_.can_write() && !is_hung && !final_event;
         const bool leaves = shared.is_stopping && !defers_stop();
         call reply{is_ready && !leaves ? call::kind::ready : call::kind::not_ready, question.number,
                    as_member ? 0 : ms_of(shared.now - standby_since_)};
-        if (is_extended)
-            reply.state = {.store = link.view(),
-                           .summary_fields = shared.codec.fields,
-                           .restore_ms = ms_of(restore.elapsed()),
-                           .is_loading = restore.is_loading(),
-                           .is_stopping = is_ready && shared.is_stopping,
-                           .awaits_lost_object = as_member && as_member->awaits_lost_object()};
+        reply.state = {.store = link.view(),
+                       .summary_fields = shared.codec.fields,
+                       .restore_ms = ms_of(restore.elapsed()),
+                       .is_loading = restore.is_loading(),
+                       .is_stopping = is_ready && shared.is_stopping,
+                       .awaits_lost_object = as_member && as_member->awaits_lost_object()};
         return reply;
     }
     void on_call(crdt::replica_id from, const call& received) {
@@ -309,17 +307,16 @@ private:
             return link.hurry();
         }
         if (received.generation() < head_.generation || !as_member) return;
-        if (received.extension && received.extension->token != as_member->token())
+        if (received.extension.token != as_member->token())
             return diagnostics_.on_other_store(from);
 
         if (auto* content = std::get_if<report>(&received.body)) {
             if (as_leader)
-                as_leader->on_report(from, std::move(*content),
-                                     received.extension.value_or(message_extension()),
+                as_leader->on_report(from, std::move(*content), received.extension,
                                      received.checks);
         } else if (from == head_.members.front().id) {
             as_member->on_notice(std::get<notice>(std::move(received.body)));
-            if (received.checks) as_member->on_check(received.checks->check);
+            as_member->on_check(received.checks.check);
             const notice& known = as_member->known();
             if (known.epoch > head_.epoch) link.on_commit({known.generation, known.epoch});
             on_commit(known.epoch, known.kind);
@@ -458,7 +455,7 @@ private:
             return next;
         }
         if (recovery_->has_replies()) {
-            const call own_reply = reply_to({.value = capability::all});
+            const call own_reply = reply_to({});
             if (auto next = recovery_->successor(own_reply, copies.next_plan())) {
                 if (next->is_member(peers.self.id) && (!shared.is_stopping || defers_stop()))
                     promise_to_stay();

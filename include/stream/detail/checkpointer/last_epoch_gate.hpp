@@ -19,8 +19,7 @@ namespace joinery::stream::detail::checkpointing {
 /// Holds back a last epoch until the members have checked their objects, and repaired the groups
 /// that name a lost one. Their memory has the only copy of these, and a last epoch would drop it.
 ///
-/// Invariant  each wait has a deadline on the link's clock, so an outage does not use it up. Only
-///            members that report on checks are awaited: those of releases 0.5 and 0.6 do not.
+/// Invariant  each wait has a deadline on the link's clock, so an outage does not use it up.
 class last_epoch_gate {
 public:
     last_epoch_gate(context& shared, const head_link& link) : context_(shared), link_(link) {}
@@ -36,17 +35,16 @@ public:
     /// A check is usually over by then, and a regular epoch would only delay the last one.
     time_point hold_until() const { return awaited_.empty() ? at_once : hold_until_; }
 
-    void on_report(std::uint32_t index, bool has_damage, const std::optional<check_state>& state) {
+    void on_report(std::uint32_t index, bool has_damage, const check_state& state) {
         damaged_.erase(index);
         if (has_damage) damaged_.insert(index);
-        if (!state) return;
-        if (state->check == check_) awaited_.erase(index);
+        if (state.check == check_) awaited_.erase(index);
         const bool has_progress =
-            std::exchange(repair_steps_[index], state->repair_steps) < state->repair_steps;
+            std::exchange(repair_steps_[index], state.repair_steps) < state.repair_steps;
         if (has_progress && repair_deadline_) repair_deadline_ = link_.clock() + timeout();
     }
 
-    /// Returns whether a check has begun.
+    /// Returns whether a check has begun. A last epoch is wanted only after all have reported.
     bool advance(bool wants_last_epoch, bool has_open_epoch) {
         if (!awaited_.empty() && link_.clock() >= check_deadline_) abandon_check();
         // No last epoch can begin before the open one commits, so a check stays valid until then.
@@ -97,7 +95,7 @@ private:
 
     context& context_;
     const head_link& link_;
-    std::map<std::uint32_t, std::uint64_t> repair_steps_; ///< of each member that can check
+    std::map<std::uint32_t, std::uint64_t> repair_steps_; ///< of each member
     std::set<std::uint32_t> awaited_, damaged_;           ///< members
     std::uint64_t check_ = 0;
     time_point hold_until_ = at_once, valid_until_ = at_once;

@@ -44,7 +44,7 @@ public:
     const std::string& misfit() const { return misfit_; }
 
     void on_report(crdt::replica_id from, report received, const message_extension& extension,
-                   const std::optional<check_state>& checks) {
+                   const check_state& checks) {
         const std::uint32_t index = head_.index_of(from);
         if (index == nobody) return;
         if (received.has_restored) restored_.insert(index);

@@ -57,19 +57,9 @@ struct report {
     }
 };
 
-/// What a worker can read beyond the messages of release 0.5. It announces these bits in each
-/// question, and gets an extension only if it has.
-struct capability {
-    static constexpr std::uint64_t extended_calls = 1, extended_messages = 2, checks = 4,
-                                   warm_up = 8;
-    static constexpr std::uint64_t all = extended_calls | extended_messages | checks | warm_up;
-};
-
-/// An extension is present if bytes remain.
-template <class Extension>
-void get_extension(wire::reader& r, std::optional<Extension>& extension) {
-    if (r.ok() && r.left() != 0) wire::get(r, extension.emplace());
-}
+/// The capability bits of each question and reply. A worker of 0.9 omits parts of its calls and
+/// messages for a peer that lacks one.
+inline constexpr std::uint64_t all_capabilities = 0b1111;
 
 struct message_extension {
     std::uint64_t token = 0; ///< of the sender's generation
@@ -92,28 +82,22 @@ struct check_state {
 /// A message travels on a channel, so it arrives unless a later one replaces it.
 struct message {
     std::variant<notice, report> body;
-    std::optional<message_extension> extension = {};
-    std::optional<check_state> checks = {}; ///< a second extension, which needs the first
+    message_extension extension = {};
+    check_state checks = {};
 
     std::uint64_t generation() const {
         return std::visit([](const auto& each) { return each.generation; }, body);
     }
     void write(wire::writer& w) const {
-        put_all(w, body);
-        if (extension) write_extension(w);
-        if (checks) put_all(w, *checks);
-    }
-    /// The journals of a report belong to it.
-    void write_extension(wire::writer& w) const {
-        put_all(w, extension.value());
+        put_all(w, body, extension);
         if (const auto* content = std::get_if<report>(&body)) content->share.write_journals(w);
+        put_all(w, checks);
     }
     void read(wire::reader& r) {
-        get_all(r, body);
-        get_extension(r, extension);
+        get_all(r, body, extension);
         auto* content = std::get_if<report>(&body);
-        if (content != nullptr && extension) content->share.read_journals(r);
-        get_extension(r, checks);
+        if (content != nullptr) content->share.read_journals(r);
+        get_all(r, checks);
         if (content != nullptr && r.ok() && !content->share.is_valid())
             r.fail(wire::errc::bad_value);
     }
@@ -136,8 +120,8 @@ struct store_view {
 
 /// What a worker says of itself in a roll call.
 struct worker_state {
-    std::uint64_t capabilities = capability::all;
-    store_view store;
+    std::uint64_t capabilities = all_capabilities;
+    store_view store = {};
     std::uint32_t summary_fields = 0;
     std::uint64_t restore_ms = 0;    ///< how long its restore took, or has taken so far
     bool is_loading = false;         ///< its processor has polled a restore and not confirmed it
@@ -186,13 +170,13 @@ struct call {
         not_ready,
         new_head,
         other_store,
-        // These need capability::warm_up.
         plan,
         progress,
         lost_object
     };
 
-    /// A question with this number belongs to no roll call, and asks only for capabilities.
+    /// A question with this number belongs to no roll call, and is no reason to stay. A worker of
+    /// 0.9 asks it before its first message, to learn the capabilities.
     static constexpr std::uint64_t greeting = 0;
 
     kind what = kind::question;
@@ -202,25 +186,22 @@ struct call {
     /// A question has the caller's capabilities here, a reply the ms on standby, a plan the
     /// sequence of its head, and progress the percent.
     std::uint64_t value = 0;
-    std::optional<worker_state> state = {}; ///< the extension of a reply
+    worker_state state = {}; ///< of a reply
     rescale_plan plan = {};
     object_name object = {};
 
     bool is_reply() const { return what == kind::ready || what == kind::not_ready; }
-    bool is_of_warm_up() const {
-        return what == kind::plan || what == kind::progress || what == kind::lost_object;
-    }
     void write(wire::writer& w) const {
         put_all(w, what, number, value);
         if (what == kind::plan) put_all(w, plan);
         if (what == kind::lost_object) put_all(w, object);
-        if (state) put_all(w, *state);
+        if (is_reply()) put_all(w, state);
     }
     void read(wire::reader& r) {
         get_all(r, what, number, value);
         if (what == kind::plan) get_all(r, plan);
         if (what == kind::lost_object) get_all(r, object);
-        get_extension(r, state);
+        if (is_reply()) get_all(r, state);
     }
 };
 

@@ -240,7 +240,7 @@ private:
         if (index_ == nobody || head_.has_committed() || !dead_.empty() || !failure_.empty())
             return false;
         const auto awaits_lost_object = [](const auto& each) {
-            return each.second.state && each.second.state->awaits_lost_object;
+            return each.second.state.awaits_lost_object;
         };
         if (has_leaver() && std::ranges::any_of(call_->replies(), awaits_lost_object))
             return false; // the leaver would wait for ever

@@ -53,7 +53,6 @@ public:
             else
                 began_ = never;
         }
-        std::erase_if(cold_, [&](const auto& each) { return !transport_.may_warm_up(each.first); });
         if (plan_ && !is_due_) is_due_ = ends_wait();
     }
     void announce() {

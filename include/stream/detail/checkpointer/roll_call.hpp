@@ -9,7 +9,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
-#include <optional>
 #include <span>
 #include <string>
 #include <vector>
@@ -20,17 +19,17 @@ namespace joinery::stream::detail::checkpointing {
 /// also lists those that only others can reach, and knows nothing of their store or processor.
 ///
 /// Invariant  a worker is asked again until it has replied and, unless it is a member, has proved
-///            its store. Workers of release 0.5 cannot prove it, and are believed.
+///            its store.
 class roll_call {
 public:
     struct reply {
         member_record worker;
         bool is_ready = false;
         std::uint64_t standby_ms = 0;
-        std::optional<worker_state> state; ///< release 0.5 sends none
+        worker_state state;
 
-        bool is_stopping() const { return state && state->is_stopping; }
-        std::uint64_t restore_ms() const { return state ? state->restore_ms : 0; }
+        bool is_stopping() const { return state.is_stopping; }
+        std::uint64_t restore_ms() const { return state.restore_ms; }
     };
 
     /// Asks all live workers but these.
@@ -53,8 +52,8 @@ public:
     bool is_stale() const { return context_.now > end_ + context_.options.roll_call; }
 
     store_match store_of(const reply& it) const {
-        if (!it.state || it.worker.id == transport_.self.id) return store_match::same;
-        return link_.history().judge(it.state->store, began_);
+        if (it.worker.id == transport_.self.id) return store_match::same;
+        return link_.history().judge(it.state.store, began_);
     }
     /// A worker with a newer head is not eligible. If it has this store, the caller's write fails.
     bool is_eligible(const reply& it) const {
@@ -86,7 +85,7 @@ public:
     }
     /// Whether the worker knows of a commit that the present head lacks.
     bool knows_of_lost_commit(const reply& it) const {
-        return has_present_head(it) && it.state->store.has_lost_commit;
+        return has_present_head(it) && it.state.store.has_lost_commit;
     }
 
     void advance() {
@@ -123,7 +122,7 @@ private:
     static constexpr unsigned min_rounds = 4; ///< so that a pause of the caller excludes nobody
 
     bool has_present_head(const reply& it) const {
-        return it.state && it.state->store.hash == link_.view().hash;
+        return it.state.store.hash == link_.view().hash;
     }
 
     context& context_;

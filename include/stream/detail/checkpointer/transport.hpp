@@ -53,30 +53,18 @@ public:
         if (peer == self.id) return self.name;
         return live.contains(peer) ? live.at(peer).name : "a worker";
     }
-    /// False once the worker is known to be of an earlier release.
-    bool may_warm_up(id peer) const {
-        return !capabilities_.contains(peer) || (capabilities_.at(peer) & capability::warm_up) != 0;
-    }
 
     void send(id to, call content) {
         if (to == self.id) return calls.push_back({to, std::move(content)});
-        if (content.is_of_warm_up() && !may_warm_up(to)) return;
-        if (content.what == call::kind::question) content.value = capability::all;
+        if (content.what == call::kind::question) content.value = all_capabilities;
         if (outbox_.size() < max_queued + 2 * live.size()) outbox_.emplace_back(to, content);
     }
     void post(std::span<const member_record> receivers, const message& content) {
-        assert(content.extension);
-        wire::writer w(wire::encode_nested(content.body));
-        const std::size_t body_size = w.size();
-        content.write_extension(w);
-        const std::size_t extended_size = w.size();
-        if (content.checks) put_all(w, *content.checks);
-        const encoded_message encoded{std::make_shared<const byte_string>(w.take()), body_size,
-                                      extended_size};
+        const auto encoded = std::make_shared<const byte_string>(wire::encode_nested(content));
         for (const member_record& to : receivers) {
             if (to.id == self.id) {
                 messages.emplace_back(to.id, content);
-            } else if (encoded.bytes->size() > max_value) {
+            } else if (encoded->size() > max_value) {
                 context_.report("message_refused",
                                 "the message for " + to.name +
                                     " cannot be sent: its positions and summary exceed 16 MiB");
@@ -123,9 +111,6 @@ public:
     bool pulse() {
         const bool has_changed = std::exchange(has_news_, false);
         if (has_changed) list_workers();
-        for (const id peer : unsent_)
-            if (live.contains(peer) && !capabilities_.contains(peer))
-                send(peer, {call::kind::question, call::greeting});
         flush();
         return has_changed;
     }
@@ -146,19 +131,6 @@ private:
     static constexpr std::byte channel_tag{0}, call_tag{1};
     static constexpr std::size_t max_queued = 1024;
 
-    struct encoded_message {
-        std::shared_ptr<const byte_string> bytes;
-        std::size_t body_size = 0, extended_size = 0; ///< without the first or second extension
-
-        /// The part that a worker with these capabilities can read.
-        std::shared_ptr<const byte_string> readable_with(std::uint64_t capabilities) const {
-            const bool is_extended = (capabilities & capability::extended_messages) != 0;
-            if (is_extended && (capabilities & capability::checks) != 0) return bytes;
-            const auto part = std::span(*bytes).first(is_extended ? extended_size : body_size);
-            return std::make_shared<const byte_string>(part.begin(), part.end());
-        }
-    };
-
     /// The engine as the channels see it: a tag keeps their datagrams apart from the calls.
     struct port {
         transport& of;
@@ -176,7 +148,7 @@ private:
                 if (received->bytes[0] == channel_tag) return {{received->from, body}};
                 if (call content;
                     received->bytes[0] == call_tag && wire::decode_nested(body, content))
-                    of.on_call(received->from, content);
+                    of.calls.emplace_back(received->from, std::move(content));
             }
             return std::nullopt;
         }
@@ -200,20 +172,13 @@ private:
             if (each.live() && each.takes_messages && each.id != self.id)
                 live[each.id] = {each.id, each.name, each.address, text_of(each.metadata)};
         }
-        std::erase_if(capabilities_, [&](const auto& each) { return !live.contains(each.first); });
-    }
-    void on_call(id from, const call& content) {
-        if (content.what == call::kind::question) capabilities_[from] = content.value;
-        if (content.is_reply())
-            capabilities_[from] = content.state ? content.state->capabilities : 0;
-        calls.emplace_back(from, content);
     }
     // Behind a backlog a message waits here, where a later one can replace it.
     void flush() {
         std::erase_if(unsent_, [&](id to) {
-            if (!live.contains(to) || !capabilities_.contains(to)) return false;
+            if (!live.contains(to)) return false;
             if (channels_.waiting(to) >= gossip::channel_options::max_small) return false;
-            return channels_.send(to, {}, posted_.at(to).readable_with(capabilities_.at(to)));
+            return channels_.send(to, {}, posted_.at(to));
         });
     }
     void collect() {
@@ -237,8 +202,7 @@ private:
     context& context_;
     gossip::channels channels_;
     std::vector<std::string> seeds_;
-    std::map<id, std::uint64_t> capabilities_;
-    std::map<id, encoded_message> posted_;
+    std::map<id, std::shared_ptr<const byte_string>> posted_;
     std::set<id> unsent_;
     std::deque<std::pair<id, call>> outbox_;
     byte_string tagged_;
