@@ -50,7 +50,6 @@ public:
             case 6: from == 1 ? one_.list({1, 2}) : one_.list({0, 2}); break;
             case 7: one_.core.peers.reset(from); break;
             case 8: call(); break;
-            case 9: respond<detail::request>(from, detail::kind::reply, in.part()); break;
             case 10: respond<detail::push>(from, detail::kind::ack, in.part()); break;
             case 11:
                 for (const auto& each : one_.sent<detail::report>(from))
@@ -63,6 +62,7 @@ public:
                 for (const auto& each : one_.sent<detail::refresh>(from))
                     one_.give(from, detail::refreshed{each});
                 break;
+            case 9:
             case 14: respond<detail::extended_request>(from, detail::kind::reply, in.part()); break;
             case 15: one_.give(from, detail::spare{0, {stranger, 1 + in.below(4)}}); break;
             default: give(from, in.part());

@@ -143,7 +143,7 @@ TEST_CASE("a busy router sends new calls once they are a third of all, or after 
     const auto sent_of = [&](int reads, gossip::duration after = {}) {
         for (; reads > 0; --reads) one.node.read("a", {}, [](const auto&) {});
         one.pass(after);
-        return one.sent<request>(1);
+        return one.sent<detail::extended_request>(1);
     };
     const auto first = sent_of(200);
     one.pass(400ms);

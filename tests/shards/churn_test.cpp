@@ -140,7 +140,7 @@ TEST_CASE("the id of a dropped copy is sent once, and not used again (rules G7, 
     CHECK(write_on(one).replica != written.replica);
 }
 
-TEST_CASE("spare ids precede the report, and skip members of release 0.3 (rule G8)") {
+TEST_CASE("spare ids precede the report, and wait until their recipient has spoken (rule G8)") {
     disk its;
     rig one(its, one_copy, {1, 2});
     const auto order = one.core.ownership.order(0);
@@ -149,11 +149,12 @@ TEST_CASE("spare ids precede the report, and skip members of release 0.3 (rule G
     one.give(3, detail::spare{0, {stranger, 3}});
     one.turn();
     CHECK(one.sent<detail::report>(order[0]).empty());
-    one.give(order[0], detail::bare<detail::kind::pong>{}); // without a hello
+    CHECK(spares_for(one, order[0]).empty());
+    one.give(order[0], detail::hello{});
     one.pass();
     CHECK(one.sent<detail::report>(order[0]).size() == 1);
-    CHECK(spares_for(one, order[0]).empty());
-    CHECK(spares_for(one, order[1]).size() == 1);
+    CHECK(spares_for(one, order[0]).size() == 1);
+    CHECK(spares_for(one, order[1]).empty());
 }
 
 TEST_CASE("an owner gives each other owner one spare id, and reserves one (rule G8)") {

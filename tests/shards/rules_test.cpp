@@ -206,7 +206,7 @@ TEST_CASE("a write whose effect lies in an earlier one is done only where that i
     disk first, second;
     rig one(first, chosen, {0, 1, 2}), target(second, chosen, {0, 1, 2});
     one.push(3, 7);
-    for (rig* each : {&one, &target}) each->push(3, 9); // without needs, as release 0.3 sends it
+    for (rig* each : {&one, &target}) each->push(3, 9); // without needs
     SUBCASE("it has no effect") { one.request(3, 7, 2, false); }
     SUBCASE("one of its changes has none") { one.request(3, 7, 2, true); }
     SUBCASE("it is retried") { one.request(3, 8, 2, true, true); }
@@ -271,31 +271,31 @@ TEST_CASE("a read gives no token for a write that a crash could undo (rule C2)")
     }
 }
 
-TEST_CASE("a member of release 0.3 is sent no token of several dots") {
+TEST_CASE("a token of several dots goes whole to a member that has not yet spoken") {
     disk its;
     rig one(its, {.replicas = 3, .shards = 1}, {0, 1, 2});
     one.found();
     one.request(3, 100);
     one.push(1, 1);
-    one.give(2, detail::hello{});
-    for (detail::member each = 1; each <= 2; ++each)
-        one.give(each, detail::request{.tag = 1, .name = "a", .need = shards::grade::complete});
+    one.give(1, detail::request{.tag = 1, .name = "a", .need = shards::grade::complete});
     one.sync();
-    CHECK(one.sent<reply>(1).at(0).written == shards::token{});
-    shards::token seen = one.sent<reply>(2).at(0).written;
+    shards::token seen = one.sent<reply>(1).at(0).written;
     REQUIRE(seen.more_count == 1);
 
     ++seen.number;
     one.node.read("a", {.after = seen}, [](const auto&) {});
+    bool has_asked_silent = false;
     for (int round = 0; round < 4; ++round) {
         one.pass(200ms);
-        const auto asked = one.sent<detail::extended_request>(2).at(0);
-        CHECK(asked.after == seen);
-        one.give(2, reply{asked.tag, shards::outcome::refused, shards::reason::behind_token});
-        one.pass();
+        for (detail::member to = 1; to <= 2; ++to)
+            for (const auto& asked : one.sent<detail::extended_request>(to)) {
+                CHECK(asked.after == seen);
+                has_asked_silent = has_asked_silent || to == 2;
+                one.give(to,
+                         reply{asked.tag, shards::outcome::refused, shards::reason::behind_token});
+            }
     }
-    CHECK(one.sent<detail::request>(1).empty());
-    CHECK(one.sent<detail::extended_request>(1).empty());
+    CHECK(has_asked_silent);
 }
 
 TEST_CASE("a load that a member does not repeat refuses no scatter") {

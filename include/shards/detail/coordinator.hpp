@@ -60,7 +60,7 @@ public:
             made.delta = delta_.bytes();
             made.what = made.delta.empty() ? content::nothing : content::state;
             if (target != nullptr) made.needs = needs_of(*target);
-            // Its effect may lie in an earlier write, which a dot of release 0.3 does not cover.
+            // Its effect may lie in an earlier write, which a dot without needs does not cover.
             if (target != nullptr &&
                 (made.delta.empty() || end.had_no_effect || asked.may_have_run))
                 made.needs = mine.context;

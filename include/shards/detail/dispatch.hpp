@@ -47,11 +47,8 @@ struct dispatch {
     bool take(member from, bytes_view batch) {
         wire::reader r(batch, received_limits);
         if (r.fixed32() != at.env.layout.fingerprint()) return false;
-        protocol& its = at.peers[from].protocol;
-        if (its == protocol::unknown) {
-            its = protocol::release_0_3; // unless a hello follows
-            if (!spares.empty()) replication.sweep(at.env.now);
-        }
+        const bool is_first = !std::exchange(at.peers[from].has_spoken, true);
+        if (is_first && !spares.empty()) replication.sweep(at.env.now);
         wire::reader ahead(r.ahead(), received_limits);
         for (std::size_t count = 0; r.left() > 0; ++count) {
             if (count % store::max_prefetched == 0) prefetch(ahead);

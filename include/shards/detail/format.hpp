@@ -40,7 +40,7 @@ inline std::string_view text_of(bytes_view bytes) {
 
 /// What all members of a cluster, and the files of each, must agree on.
 struct layout {
-    /// Set in the encoded `replicas`, so that release 0.3 sees another layout and refuses it.
+    /// Set in the encoded `replicas`, so that a layout without copysets keeps its stored bytes.
     static constexpr std::uint32_t copysets_bit = 256;
 
     std::uint32_t shards = 0;
@@ -79,7 +79,7 @@ enum class kind : std::uint8_t {
     answer,
     digest,
     stalled,
-    hello, // this and the following are unknown to release 0.3, which skips them
+    hello,
     extended_request,
     missed,
     refresh,
@@ -95,7 +95,7 @@ struct bare {
     static auto parts(auto&) { return std::tie(); }
 };
 
-/// Begins each batch, except those of release 0.3.
+/// Begins each batch.
 struct hello {
     static constexpr kind id = kind::hello;
     std::uint64_t wall_ms = 0; ///< 0: the sender has no wall clock
@@ -112,7 +112,8 @@ struct load {
     static auto parts(auto& m) { return std::tie(m.backlog_ms, m.code, m.scatter_ms); }
 };
 
-/// From a router to the member that is to serve a call.
+/// From a router to the member that is to serve a call. Routers send an extended_request, except
+/// that one of 0.9 sends this form to a member that it has not yet heard.
 struct request {
     static constexpr kind id = kind::request;
     static constexpr std::size_t max_shards = 64;

@@ -38,9 +38,6 @@ struct batch {
     std::vector<std::byte> bytes = {};
 };
 
-/// Which messages a process knows. Its first batch tells.
-enum class protocol : std::uint8_t { unknown, release_0_3, extended };
-
 /// How a member and this one renew their reports after one of them was away.
 struct refresh_state {
     bool is_stale = false;   ///< its reports may be from before this member was away
@@ -62,8 +59,8 @@ struct peer {
     std::uint64_t goodbye_channel = 0;   ///< on which this member has said goodbye
     duration round_trip{0};
     detail::load load = {};
-    time_point load_until = origin; ///< it repeats that while it is true
-    detail::protocol protocol = protocol::unknown;
+    time_point load_until = origin;                ///< it repeats that while it is true
+    bool has_spoken = false;                       ///< a batch has come from its process
     std::optional<std::int64_t> clock_offset = {}; ///< its wall clock, less environment::lived_ms
     refresh_state refresh = {};                    ///< on the present channel
 
@@ -86,7 +83,7 @@ public:
           env_(env),
           log_(its) {
         all_[named(own_name)].id.emplace();
-        all_[self].protocol = protocol::extended;
+        all_[self].has_spoken = true;
     }
 
     gossip::channels channels;
@@ -178,7 +175,6 @@ public:
     }
 
     void on(member from, const hello& came) {
-        all_[from].protocol = protocol::extended;
         all_[from].clock_offset.reset();
         if (came.wall_ms != 0) all_[from].clock_offset = offset_of(came.wall_ms);
     }
@@ -265,7 +261,7 @@ private:
         if (id) by_id_[*id] = who;
         its.id = id;
         its.is_leaving = false;
-        its.protocol = protocol::unknown;
+        its.has_spoken = false;
         its.clock_offset.reset();
         reset(who);
         ++changes_;

@@ -31,12 +31,11 @@ public:
     /// Why it declines; none if it has replied.
     reason serve(member router, const request& asked, shard_id shard, const space* found) {
         if (is_congested(router)) return reason::overloaded;
-        const bool has_token = found != nullptr && at_.peers[router].protocol == protocol::extended;
-        const bool waits = has_token && found->own_block > at_.store.log.stored();
+        const bool waits = found != nullptr && found->own_block > at_.store.log.stored();
         const auto bottom = found == nullptr ? at_.env.schema->bottom() : nullptr;
         const value& state = bottom ? *bottom : *found->state;
         reply result{asked.tag, outcome::done, reason::none, views_.grade_of(shard)};
-        if (has_token) result.written = token_of(shard, found->cover());
+        if (found != nullptr) result.written = token_of(shard, found->cover());
         body_.clear();
         if (asked.does == verb::read) {
             state.write(body_);

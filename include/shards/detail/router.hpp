@@ -277,21 +277,8 @@ private:
         // Had a silent member died, the outcome would be unknown: it is pinged first.
         if (!its.of->is_repeatable && !at_.peers.is_fresh(who)) return;
         if (at_.peers.backlog(who) > 64 * mebibyte) return void(its.why = reason::overloaded);
-        const protocol known = at_.peers[who].protocol;
-        const bool can_ask = known == protocol::extended || fits_release_0_3(its, *to);
-        if (!can_ask && known == protocol::unknown) return at_.peers.ping(who);
         its.step = to->step + 1;
-        if (!can_ask) return retry(its, to->with_marks ? reason::none : reason::behind_token);
         ask(its, *to);
-    }
-    /// Its requests have room for one dot.
-    static bool fits_release_0_3(const leg& its, const stop& to) {
-        const token& after = its.of->asks.after;
-        const auto& marks = its.preferred;
-        if (after.more_count != 0 && std::ranges::count(its.shards, after.shard) != 0) return false;
-        return !to.with_marks ||
-               (marks.size() == 1 &&
-                (after.number == 0 || marks[0] == crdt::dot{after.writer, after.number}));
     }
     void ask(leg& its, const stop& to) {
         call& whole = *its.of;
@@ -301,16 +288,9 @@ private:
         asks.need = to.need;
         asks.patience_ms =
             static_cast<std::uint32_t>((its.deadline - at_.env.now) / milliseconds(1) + 1);
-        if (at_.peers[to.who].protocol == protocol::extended) {
-            if (to.with_marks) asks.preferred.swap(its.preferred);
-            at_.peers.send(to.who, asks);
-            if (to.with_marks) asks.preferred.swap(its.preferred);
-        } else {
-            request plain = static_cast<const request&>(asks);
-            if (plain.after.more_count != 0) plain.after = {}; // it is for another leg
-            if (to.with_marks) plain.after = token_of(whole.shard, its.preferred);
-            at_.peers.send(to.who, plain);
-        }
+        if (to.with_marks) asks.preferred.swap(its.preferred);
+        at_.peers.send(to.who, asks);
+        if (to.with_marks) asks.preferred.swap(its.preferred);
         its.with_marks = to.with_marks;
         its.asked = at_.peers.contact_of(to.who);
         its.asked_at = at_.env.now;

@@ -64,8 +64,7 @@ public:
         forward(came.shard);
     }
 
-    /// Sends the shard's spares where they are needed. False while a recipient has yet to show
-    /// which release it runs.
+    /// Sends the shard's spares where they are needed. False while a recipient has yet to answer.
     bool forward(shard_id shard) {
         const auto found = pools_.find(shard);
         if (found == pools_.end()) return true;
@@ -111,7 +110,8 @@ private:
         const is_usable_on is_usable{at_.store[shard]};
         const int reserved = at_.store[shard].has_own_writes() ? 0 : 1;
         for (const member who : at_.ownership.owners(shard)) {
-            if (who == self || views_.of(shard, who).now.has_id || !may_take(who)) continue;
+            if (who == self || views_.of(shard, who).now.has_id || !at_.peers.is_reachable(who))
+                continue;
             if (std::ranges::count_if(ids, is_usable) <= reserved) break;
             if (!probe(who)) return false;
             const auto given = std::ranges::find_if(ids, is_usable);
@@ -134,15 +134,12 @@ private:
 
     member recipient(shard_id shard) const {
         for (const member who : at_.ownership.order(shard))
-            if (may_take(who)) return who;
+            if (at_.peers.is_reachable(who)) return who;
         return self;
     }
-    bool may_take(member who) const {
-        return at_.peers.is_reachable(who) && at_.peers[who].protocol != protocol::release_0_3;
-    }
-    /// Pings a member whose release is unknown. False then.
+    /// A spare is sent only once, so a member that has never spoken is pinged first. False then.
     bool probe(member who) {
-        if (at_.peers[who].protocol != protocol::unknown) return true;
+        if (at_.peers[who].has_spoken) return true;
         at_.peers.ping(who);
         return false;
     }

@@ -76,7 +76,7 @@ public:
     /// What this member has reported no longer shows that a copy is current.
     void mark_stale(member who) {
         peer& its = at_.peers[who];
-        if (its.protocol != protocol::extended) return;
+        if (!its.has_spoken) return;
         its.refresh.is_stale = true;
         its.refresh.asked = 0;
         ++absences_;

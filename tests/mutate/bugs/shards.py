@@ -167,7 +167,6 @@ BUGS: dict[str, list[Edit]] = {
     "owners_share_nothing": before("spares", "const int reserved", "return true;"),
     "spares_stay": [("spares", "if (to == self", "@ || (BUG && !at_.peers[self].is_leaving)")],
     "spare_returns_at_once": instead("spares", "seconds(1)", "seconds(0)"),
-    "spare_for_release_0_3": instead("spares", "protocol::release_0_3", "protocol::unknown"),
     "report_before_spares": [("replication", "!spares_.forward(shard)", "!BUG && @")],
     "drop_releases_nothing": unless("replication", "spares_.release(came.shard);"),
 }
