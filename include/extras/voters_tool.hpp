@@ -113,8 +113,7 @@ inline int voters_tool(int argc, const char* const* argv, const cipher_factory& 
     const auto max_rounds = access.patience() / detail::voter_client::interval;
     machine.run(client, [&] { return client.is_done() || client.rounds > max_rounds; });
     if (!client.is_done()) {
-        err << "no answer: check --seed, --secret, --cluster and --encrypt, "
-               "and that the member runs 0.4 or later\n";
+        err << "no answer: check --seed, --secret, --cluster and --encrypt\n";
         return 3;
     }
     if (name.empty()) {

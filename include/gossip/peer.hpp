@@ -40,7 +40,7 @@ struct peer {
     bool verified = false; ///< has returned a number that only its address was told
     time_point last_heard;
     duration round_trip{0};      ///< smoothed; 0 before the first measurement
-    bool takes_messages = false; ///< its config.max_messages is not 0; never of release 0.2
+    bool takes_messages = false; ///< its config.max_messages is not 0
 
     bool live() const { return status == member_status::alive || status == member_status::suspect; }
 

@@ -322,11 +322,10 @@ private:
             .is_reply = reply,
             .same_types = other.schema == peers.members.self.schema,
             .same_index_key = index_key::is_shared(other.schema, peers.members.self.schema),
-            .can_transfer = other.takes_guards && receiver.is_idle(),
+            .can_transfer = receiver.is_idle(),
             .is_held = merger.holds(with(state), other),
             .has_session = repair.compares(other),
             .peer = other.number,
-            .can_sweep = peers.can_sweep(other),
             .has_dots = state.has_dots()};
         switch (peers.schedule.decide(record.history, found, peers.now())) {
             case action::wait: return;

@@ -79,9 +79,6 @@ public:
         return (std::max)(pull_loss.by_chance(), detector().loss.by_chance());
     }
     void report(incident what) { schedule.on_incident(what, now(), {hops(), by_chance()}); }
-    bool can_sweep(const member& with) const {
-        return settings.repair && (with.capabilities & capability::sweeps) != 0;
-    }
     /// Large datagrams seem not to reach the member. If they are only late, a search would delay
     /// them further.
     void search_path(const member& to) {

@@ -237,7 +237,7 @@ TEST_CASE("words without a name or a version, or with too much, are refused") {
     CHECK(!taken(bad));
 }
 
-TEST_CASE("capabilities follow the member info of release 0.5, which has none") {
+TEST_CASE("capabilities end the member info, unless there are none") {
     detail::own_words info{5, false, false, 0, 0, "n", "z", some};
     wire::writer older, newer;
     info.write(older);

@@ -146,11 +146,9 @@ struct among_puppets {
     gossip::time_point now = gossip::time_point{} + 1h;
     std::vector<std::byte> view;
 
-    explicit among_puppets(const std::string& zone = "", std::uint64_t capabilities = 0) {
+    among_puppets() {
         while (others.size() < 4) {
-            gossip::config settings = config_of(others.size() + 1);
-            settings.zone = zone;
-            others.emplace_back(settings).take_tree(capabilities);
+            others.emplace_back(config_of(others.size() + 1)).take_tree();
             REQUIRE(others.back().meet(it, "n0", now));
         }
         for (std::uint64_t key = 1; key < 100 && view.empty(); ++key) {
@@ -249,12 +247,6 @@ TEST_CASE("an item enters each zone once, and reaches its own without leaving it
         }
         CHECK(total(all.net, &statistics::pulls) == pulls);
     }
-}
-
-TEST_CASE("with zones there is no tree unless every member knows subtrees") {
-    using detail::capability;
-    CHECK(among_puppets("far", capability::extended_tree).view.size() == 8);
-    CHECK(among_puppets("far", 0).view.empty());
 }
 
 TEST_CASE("lost bundles are sent again, and random loss does not turn the tree off") {

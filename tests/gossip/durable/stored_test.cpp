@@ -267,7 +267,7 @@ TEST_CASE("a peer whose program lacks a field of an update does not confirm it a
     CHECK_FALSE(is_stored(&newer_cart::wishes));
 }
 
-TEST_CASE("an echo of the question, as release 0.2 gives it, is no word of a disk") {
+TEST_CASE("an echo of the question is no word of a disk") {
     gossip::detail::confirmation disks(true);
     CHECK_FALSE(disks.reached(1, 1));
     disks.begin(1, 1, 42);

@@ -110,7 +110,6 @@ TEST_CASE("a sweep follows a repair of a causal state, unless the two become equ
         for (const bool becomes_equal : {false, true}) {
             scene played;
             played.found.peer = 7;
-            played.found.can_sweep = true;
             played.found.has_dots = has_dots;
             item_lost(played);
             REQUIRE(played.decide() == action::repair);

@@ -44,13 +44,9 @@ public:
 
     void take_messages() { it_.self.takes_messages = true; }
 
-    void take_sweeps() { it_.self.capabilities = joinery::gossip::detail::capability::sweeps; }
-    void take_tree(std::uint64_t more = 0) {
-        it_.self.capabilities = joinery::gossip::detail::capability::spanning_tree | more;
-    }
-    // Announces the protocol of release 0.5, and a state of so many thousand entries.
+    void take_tree() { it_.self.capabilities = joinery::gossip::detail::capability::spanning_tree; }
+    // Announces a state of so many thousand entries.
     void claim_state(std::uint8_t thousands) {
-        it_.self.takes_guards = true;
         borne_.assign(joinery::gossip::detail::standing::bytes, std::byte{1});
         borne_.push_back(std::byte{thousands});
     }

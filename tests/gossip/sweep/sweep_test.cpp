@@ -34,10 +34,10 @@ struct unreadable {
     void load(auto& /*archive*/) { throw std::runtime_error("unreadable"); }
 };
 
-// An engine beside two members of release 0.5, and a partner whose records fit into one chunk.
+// An engine beside two members, and a partner whose records fit into one chunk.
 struct dialogue : circle {
     explicit dialogue(const gossip::config& settings = settings_of("it")) : circle(settings) {
-        all.emplace_back(settings_of("partner"), wire::schema_hash<state>).take_sweeps();
+        all.emplace_back(settings_of("partner"), wire::schema_hash<state>);
         REQUIRE(all.back().meet(it, "it:1", now));
     }
     template <class Record>
@@ -281,13 +281,6 @@ TEST_CASE("a server refuses a client that breaks the protocol") {
     scene.listen();
     scene.collect();
     CHECK(scene.is_refused);
-}
-
-TEST_CASE("a member that does not announce sweeps is sent none") {
-    dialogue scene;
-    scene.say(0, detail::digest_message{{detail::standing::leaving, 1, 1}, {{writer, 1, 400}}});
-    scene.run_for(5s);
-    CHECK(scene.it.statistics().sweep_bytes_out == 0);
 }
 
 TEST_CASE("a sweep has the bytes that docs/internals/gossip-format.md describes") {

@@ -25,7 +25,6 @@ struct bench {
         : net(gossip::membership_of(settings), chance), queue(settings) {
         for (const std::string address : {"a", "b"}) {
             detail::member& added = net.roster.add(chance.next(), address);
-            added.takes_guards = true;
             added.link.heard = true;
         }
     }

@@ -137,13 +137,4 @@ TEST_CASE("neither silence nor a report of unsent bytes changes a send window") 
     CHECK(link.window.needs_probe(link.now));
 }
 
-TEST_CASE("a peer that sends no reports gets one send window in each period") {
-    path link;
-    link.sends_reports = false;
-    for (int half = 0; half < 6; ++half) {
-        link.window.expire(link.now, 200ms);
-        CHECK(link.run_for(100ms) == (half % 2 == 0 ? initial_datagrams : 0));
-    }
-}
-
 } // namespace send_window_test

@@ -79,7 +79,7 @@ BUGS = {
     "takes_outdated": instead(PARCEL, "state.numbers().get(id) == number", "true"),
     "reduced_without_entries": unless(STATE, "ids.push_back(entry);"),
     "reduced_without_removed": instead(STATE, "own.back() != known->back()", "false"),
-    "never_reduces": instead(SPARES, "!taker->takes_guards", "true"),
+    "never_reduces": instead(SPARES, "taker->schema != core.peers.members.self.schema", "true"),
     "takes_exhausted": instead(HANDOVER, "found->number >= least_mark", "false"),
     "parcel_before_disk": unless(HANDOVER, "packed_entry_ = writer.own_entry;"),
     "ready_before_inheriting": instead(CORE, "handover_ && handover_->seeks()", "false"),

@@ -11,7 +11,7 @@
 namespace joinery::gossip::detail {
 
 /// The end of a greeting: hashes of the names that say which service its sender belongs to.
-/// 0 stands for none. Releases up to 0.4 ignore these bytes, and send zeros or nothing.
+/// 0 stands for none.
 struct affiliation {
     std::uint32_t state = 0;
     std::uint32_t accepted_state = 0;

@@ -22,7 +22,8 @@ struct handover_flags {
     static constexpr std::uint8_t all = keeps_spares | has_spare | quiesced;
 };
 
-/// Protocol features since release 0.6. A member announces those that it has in own_words.
+/// Protocol features that a member announces in own_words. Every engine announces `sweeps` and
+/// `extended_tree`, since one of 0.9 uses them only with members that do.
 struct capability {
     static constexpr std::uint64_t sweeps = 1;
     static constexpr std::uint64_t compression = 2;   ///< only with config::compression
@@ -50,7 +51,6 @@ struct member {
     std::uint64_t schema = 0;  ///< of its state, for the engine
     std::uint64_t capabilities = 0;
     std::uint8_t handover = 0; ///< see handover_flags
-    bool takes_guards = false; ///< and all else that release 0.5 has added to the protocol
     bool waits = false;        ///< its application has not let this process in yet
     bool there = false;        ///< it has answered a question
     bool listed = false;       ///< it is there, has said who it is, and was let in

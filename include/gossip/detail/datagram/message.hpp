@@ -229,8 +229,7 @@ struct about_me_message {
     static void layout(auto& m, auto io) { io.fixed(m.nonce, m.id.value, m.first, m.last); }
 };
 
-/// A question with an even nonce asks for the disk. Release 0.2 only echoes nonces, so it never
-/// gives the answer "stored", which has the next nonce.
+/// A question with an even nonce asks for the disk. The answer "stored" has the next nonce.
 constexpr bool asks_for_disk(std::uint64_t nonce) { return nonce % 2 == 0; }
 constexpr std::uint64_t stored_nonce(std::uint64_t asked) { return asked | 1U; }
 

@@ -177,11 +177,11 @@ private:
     /// In a busy cluster, a new member may never see the dots of an old guard. A state that has
     /// seen them holds what replaced them, so its own live dots are a guard too.
     static std::vector<std::byte> repacked(std::vector<std::byte> encoded,
-                                           const replica_port& state, bool with_guard) {
+                                           const replica_port& state) {
         auto found = parcel::decoded(encoded);
         if (!found || found->guard.empty()) return encoded;
-        if (with_guard && state.has_seen(found->guard) != state_port::seen::yes) return encoded;
-        const auto guard = with_guard ? state.guard_of(found->estate) : std::vector<std::byte>();
+        if (state.has_seen(found->guard) != state_port::seen::yes) return encoded;
+        const auto guard = state.guard_of(found->estate);
         found->guard = guard;
         return found->encoded();
     }
@@ -190,8 +190,7 @@ private:
         const member* taker = find(core.peers.roster(), to);
         const auto last = parcel::decoded(parcels_.back());
         if (!last || (!last->is_reduced && last->estate.size() <= large_estate) ||
-            taker == nullptr || !taker->takes_guards ||
-            taker->schema != core.peers.members.self.schema)
+            taker == nullptr || taker->schema != core.peers.members.self.schema)
             return give(core, state, to, nullptr);
         wire::writer w;
         putter{w}.fixed(handover_kind::want_sums).part(last->id);
@@ -246,10 +245,8 @@ private:
                 return send(to, handover_kind::parcel);
             }
         }
-        const member* taker = find(core.peers.roster(), to);
         unacknowledged_.insert(to.value);
-        channels_.send(
-            to, repacked(std::move(encoded), state, taker == nullptr || taker->takes_guards));
+        channels_.send(to, repacked(std::move(encoded), state));
         next_offer_ = (time_point::min)();
     }
     void hear(engine_parts& core, replica_port& state, channel_event event) {

@@ -36,7 +36,6 @@ class payload_queue {
 public:
     explicit payload_queue(const config& of)
         : datagram_(of.max_datagram),
-          interval_(of.interval),
           cap_(of.bulk_bytes == config{}.bulk_bytes ? no_cap : of.bulk_bytes) {}
 
     sent_marks marks;
@@ -70,7 +69,7 @@ public:
         const auto [at, fresh] = lanes_.insert(to.number); // a spare one brings its memory along
         lane& its = at->second;
         if (fresh) its.window = send_window(datagram_, to.known.round_trip, to.trial_trip);
-        if (to.takes_guards) its.window.require_trial(to.least_round_trip);
+        its.window.require_trial(to.least_round_trip);
         auto& queue = its.waiting[rank == priority::news ? 0 : 1];
         entry& last = queue.next();
         last.bytes.assign(message.begin(), message.end());
@@ -243,9 +242,7 @@ private:
     std::optional<outgoing> poll_lane(lane& its, member& to, const links& net,
                                       std::span<std::byte> buffer, time_point now,
                                       statistics& stats) {
-        if (!to.takes_guards) {
-            its.window.expire(now, interval_ / 8);
-        } else if (its.window.needs_probe(now)) {
+        if (its.window.needs_probe(now)) {
             rewrite(probe_, [&](wire::writer& w) { write_message(w, its.window.probe(now)); });
             if (auto made = net.write(to, probe_, traffic_class::bulk, buffer, stats)) return made;
         }
@@ -278,7 +275,6 @@ private:
     std::size_t size_ = 0;
     bool is_blocked_ = false; ///< the last poll has left payload behind a window or the cap
     std::size_t datagram_;
-    duration interval_;
     std::uint64_t cap_;                                 ///< bytes an interval
     std::uint64_t spent_ = 0;                           ///< of those
     std::uint64_t news_spent_ = 0, repair_left_ = cap_; ///< in this interval

@@ -128,14 +128,6 @@ public:
         return (upto >= round_end_ && end_round()) || is_first;
     }
 
-    /// A member of release 0.4 or earlier sends no reports. It gets a window in each `period`.
-    void expire(time_point now, duration period) {
-        latest_ = (std::max)(period / 2, least_);
-        if (now < timeout()) return;
-        reported_ = probed_ = sent_;
-        probed_at_ = now;
-    }
-
 private:
     // In datagrams
     static constexpr std::size_t initial = 32, most = 4096, least = 4, least_if_slow = 2;

@@ -30,7 +30,7 @@ struct own_words {
     bytes_view metadata;
     bool takes_messages = false;
     std::uint8_t handover = 0;      ///< see handover_flags
-    bool takes_guards = false;      ///< see member
+    bool takes_guards = false;      ///< true for every engine; only those of 0.9 look at it
     std::uint64_t capabilities = 0; ///< see capability
 
     std::size_t bytes() const {

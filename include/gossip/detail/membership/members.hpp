@@ -338,7 +338,6 @@ private:
         from.version = said.version;
         from.schema = said.schema;
         from.handover = said.handover;
-        from.takes_guards = said.takes_guards;
         from.capabilities = said.capabilities;
         known.takes_messages = said.takes_messages;
         known.zone = said.zone;

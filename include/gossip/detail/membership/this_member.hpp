@@ -55,7 +55,7 @@ public:
     bool leaving = false;
     bool takes_messages = false;
     std::uint8_t handover = 0; ///< see handover_flags
-    bool takes_guards = false; ///< see member
+    bool takes_guards = false; ///< see own_words
     std::uint64_t capabilities = 0;
 
     time_point now() const { return clock.now(); }

@@ -19,7 +19,7 @@ namespace joinery::gossip::detail {
 /// Decides caught_up() of a replica or an engine. replica::caught_up states the rule.
 ///
 /// State      what each member has said of itself; the best witness whose state is here; a
-///            comparison with a better one, if that cannot serve a sweep.
+///            comparison with a better one, if repair is off.
 /// Cost       O(members) an interval, and nothing once it has caught up.
 template <class = void> // so that only a program with an engine compiles it
 class catch_up {
@@ -43,7 +43,7 @@ public:
     }
 
 private:
-    /// What a member is worth as a witness. Release 0.2 does not say, and counts as caught up.
+    /// What a member is worth as a witness.
     enum class rank : std::uint8_t { none, blank, restarted, caught_up };
     static constexpr unsigned settling = 10;       ///< intervals in which further members are met
     static constexpr unsigned seed_patience = 300; ///< intervals
@@ -81,12 +81,12 @@ private:
         return seeds.size() - (hidden ? 1 : 0);
     }
 
-    /// Equal roots say nothing of removals. With an older release, nothing better can be had.
+    /// Equal roots say nothing of removals. Without repair, nothing better can be had.
     void note(engine_parts& core, const state_port& state, member_id from, const standing& theirs) {
         heard_[from] = theirs.flags;
         const member* witness = core.peers.find(from);
         if (witness == nullptr || theirs.root != state.root().lo) return;
-        if (!core.peers.can_sweep(*witness) ||
+        if (!core.peers.settings.repair ||
             (!core.receiver.hides_context(state) && theirs.context == state.context_digest(0).lo))
             had_ = (std::max)(had_, rank_of(theirs.flags));
     }
@@ -109,7 +109,7 @@ private:
         ++turns_behind_;
         const member* witness = choose_witness(core.peers);
         if (witness == nullptr) return;
-        if (!core.peers.can_sweep(*witness)) {
+        if (!core.peers.settings.repair) {
             comparison_.emplace(core, state, *witness);
         } else {
             core.peers.schedule.on_witness(witness->number, core.peers.now());
@@ -124,8 +124,7 @@ private:
             const member& each = *peers.find(number);
             const bool rests =
                 (flags & standing::quiet) != 0 && each.schema == peers.members.self.schema;
-            const bool awaits_repair = turns_behind_ < settling || !peers.can_sweep(each);
-            if (rests && peers.settings.repair && awaits_repair) continue;
+            if (rests && peers.settings.repair && turns_behind_ < settling) continue;
             if (rank_of(flags) == compared_ && peers.chance().below(++offered) == 0) chosen = &each;
         }
         return chosen;
@@ -151,7 +150,7 @@ private:
         bool found = false;
         for (const auto& [number, flags] : heard_) {
             const member& each = *peers.find(number);
-            const bool awaits_sweep = peers.can_sweep(each) && peers.stats.sweeps_given_up == 0;
+            const bool awaits_sweep = peers.settings.repair && peers.stats.sweeps_given_up == 0;
             if (std::exchange(peers.record_of(each).lacks_oversized, false) && !awaits_sweep)
                 found = found || rank_of(flags) == best();
         }

@@ -268,11 +268,11 @@ private:
         }
     }
     /// A cancelled dot does not tell its entry, so the member needs this to answer entries whole.
-    /// False if it cannot read that, or there are no dots.
+    /// False if there are no dots.
     bool ask_by_entry(turn with, const member& of, const ids& wanted) {
         std::vector<std::vector<std::byte>> held;
         const auto keep = [&](bytes_view dots) { held.emplace_back(dots.begin(), dots.end()); };
-        if (of.takes_guards) with.state.held_by_entry(wanted, keep);
+        with.state.held_by_entry(wanted, keep);
         if (held.empty()) return false;
         begin_ask(with, of);
         for (std::size_t at = 0; at < held.size();) {
@@ -312,7 +312,7 @@ private:
     }
     static bool leaves_to_sweep(turn with, const member& other) {
         peer_table& peers = with.peers;
-        if (!peers.can_sweep(other)) return false;
+        if (!peers.settings.repair) return false;
         return peers.schedule.leaves_to_sweep(other.number, with.dissemination.pulls.in_progress(),
                                               peers.now());
     }

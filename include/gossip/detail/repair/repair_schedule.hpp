@@ -55,11 +55,10 @@ public:
         bool is_reply = false; ///< the peer has seen the difference first
         bool same_types = true;
         bool same_index_key = true;
-        bool can_transfer = true; ///< the peer serves transfers, and none is being received
+        bool can_transfer = true; ///< no transfer is being received
         bool is_held = false;     ///< see merger::holds
         bool has_session = false;
         member_id peer = nobody;
-        bool can_sweep = false;
         bool has_dots = false; ///< the state has causal contexts
 
         bool is_at_rest() const { return (own.flags & theirs.flags & standing::quiet) != 0; }
@@ -176,7 +175,7 @@ public:
             peer.has_sent_state = true;
             return action::transfer;
         }
-        if (found.can_sweep && (found.theirs.flags & ~found.own.flags & standing::leaving) != 0)
+        if (repairs_ && (found.theirs.flags & ~found.own.flags & standing::leaving) != 0)
             sweeps.request_urgent(found.peer, now);
         // At rest both sides see the need, and one session is enough.
         if (found.is_reply && found.is_at_rest()) return action::wait;
@@ -189,7 +188,7 @@ public:
         peer.repairing.started(now, interval_, found.own.root, found.theirs.root);
         if (found.is_at_rest()) hurry(now);
         // A session brings no cancellations but those of the dots that are held here (rule B6).
-        if (found.can_sweep && found.has_dots) sweeps.request_routine(found.peer, now);
+        if (repairs_ && found.has_dots) sweeps.request_routine(found.peer, now);
         return action::repair;
     }
     /// Whether the running sweep replaces the history, and the sessions with all peers.
@@ -248,7 +247,7 @@ private:
     }
     bool is_repair_due(history& peer, const difference& found, time_point now) const {
         if (!repairs_ || found.has_session || is_questioned_by(peer, now)) return false;
-        if (found.can_sweep && is_catching_up()) return false;
+        if (is_catching_up()) return false;
         // Programs of two versions may differ for ever.
         if (!found.same_types && peer.repairing.vain_for(found.own.root, found.theirs.root) &&
             now < peer.repairing.next + versions_pause * interval_)

@@ -309,7 +309,7 @@ public:
                     local.for_each_part(crdt::fragment(found, ids, local.path()), room, give);
                 continue;
             }
-            State asked{}; // by release 0.4 or earlier, which does not say under which ids
+            State asked{}; // for all its ids together
             for (const auto& bytes : all[at].held)
                 if (State one{}; decode(bytes, one)) crdt::merge(asked, one); // contexts alone
             local.for_each_part(crdt::answer(local.state(), ids, asked, local.path()), room, give);

@@ -61,8 +61,7 @@ struct sweeper {
     /// The origin waits to hear that this item has come. Its questions may name several.
     static void on_awaited_item(turn with, const member& origin, std::uint64_t sequence) {
         peer_table& peers = with.peers;
-        if (!peers.can_sweep(origin) ||
-            with.dissemination.pulls.awaits({origin.known.id, sequence}))
+        if (!peers.settings.repair || with.dissemination.pulls.awaits({origin.known.id, sequence}))
             return;
         auto& history = peers.record_of(origin).history;
         const item_key earlier{origin.known.id, history.awaited_item};
@@ -105,7 +104,7 @@ private:
         crdt::replica_id origin;
         for (const member_id number : sources) {
             const member* source = peers.find(number);
-            if (source == nullptr || !peers.can_sweep(*source)) continue;
+            if (source == nullptr || !peers.settings.repair) continue;
             std::size_t missing = 0;
             for (const item_range& range : peers.record_of(*source).adverts) {
                 const std::size_t before = missing;
@@ -120,9 +119,7 @@ private:
         }
         if (server != nobody)
             for (const member_id number : peers.roster().live())
-                if (const member& each = *peers.find(number);
-                    each.known.id == origin && peers.can_sweep(each))
-                    server = number;
+                if (peers.find(number)->known.id == origin) server = number;
         const std::size_t entries = longest == 0 ? 0 : with.state.size();
         peers.schedule.on_backlog({server, longest, with.merger.writes_of_items(), entries},
                                   peers.stats, peers.now());
@@ -131,7 +128,7 @@ private:
     static void skip_backlog(turn with, const std::vector<member_id>& sources) {
         for (const member_id number : sources) {
             const member* source = with.peers.find(number);
-            if (source == nullptr || !with.peers.can_sweep(*source)) continue;
+            if (source == nullptr || !with.peers.settings.repair) continue;
             skip_marks(with, with.peers.record_of(*source).adverts);
             with.peers.send(*source, sweep_skip{});
         }

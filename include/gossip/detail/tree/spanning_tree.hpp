@@ -217,7 +217,7 @@ private:
     bool saves_crossings(const peer_table& peers) const {
         return zones_ > 1 && peers.members.live_count() + 1 >= 2 * zones_;
     }
-    bool takes_large() const { return view_.is_extended && policy_.has_room_for_large(); }
+    bool takes_large() const { return view_.hash != 0 && policy_.has_room_for_large(); }
     /// Whether it leaves the subtree of this member.
     bool leads_out(const tree_edge& edge) const {
         return edge.to == view_.parent || view_.is_other_root(edge.to);
@@ -268,7 +268,6 @@ private:
         if (age == 0) return;
         tree_view latest(peers);
         view_.nearest = latest.nearest;
-        view_.is_extended = latest.is_extended;
         if (latest.hash == view_.hash && latest.parent == view_.parent &&
             latest.children == view_.children && latest.other_roots == view_.other_roots)
             return;

@@ -40,8 +40,7 @@ public:
         if ((common & capability::spanning_tree) == 0) return;
         std::sort(nodes.begin(), nodes.end());
         const auto zones = split_by_zone(nodes);
-        is_extended = (common & capability::extended_tree) != 0;
-        if (zones.size() > (is_extended ? max_zones : 1)) return;
+        if (zones.size() > max_zones) return;
         find_neighbours(zones, peers.settings.zone);
         has_zones = zones.size() > 1;
         for (const node& each : nodes) {
@@ -60,7 +59,6 @@ public:
     duration nearest = (duration::max)(); ///< the round trip to any member
     int depth = 0;                        ///< edges to the root of the zone
     bool has_zones = false;
-    bool is_extended = false; ///< every member has that capability
 
     bool is_other_root(member_id other) const {
         return std::find(other_roots.begin(), other_roots.end(), other) != other_roots.end();

@@ -16,7 +16,7 @@
 
 namespace joinery::extras::detail {
 
-/// Hashes of --cluster and --accept-cluster. That of the default label is 0, as release 0.4 sends.
+/// Hashes of --cluster and --accept-cluster. That of the default label is 0.
 struct cluster_labels {
     std::uint32_t own = 0;
     std::uint32_t accepted = 0;
