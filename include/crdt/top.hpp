@@ -85,7 +85,7 @@ public:
     friend bool operator==(const top&, const top&) = default;
 };
 
-/// A top<K> that writes with m = `Counters`, which release 0.3 cannot read.
+/// A top<K> that writes with m = `Counters`.
 template <std::size_t K, std::size_t Counters>
 class sized_top : public detail::top_sketches<sized_top<K, Counters>, K, Counters> {
 public:

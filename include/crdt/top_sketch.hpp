@@ -56,7 +56,7 @@ inline void append_json_string(std::string& out, std::string_view text) {
 /// Value      the K greatest counts. None is too high, and none is more than max_error() too low,
 ///            which is at most N / (m + 1) after N strings, and 0 while at most m differ.
 /// Invariant  the state depends on the order of adds and combines, and on nothing else. Without a
-///            chosen m, bytes and value are those of release 0.3, which refuses all others.
+///            chosen m, bytes and value are those of the sketches that 0.3 has stored.
 /// Cost       add O(length) amortised for any m, without allocation for a string that has a
 ///            counter; all else O(n log n) for the n counters in use.
 /// Source     Misra and Gries 1982; Agarwal et al. 2012, Mergeable summaries.

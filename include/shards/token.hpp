@@ -28,7 +28,7 @@ struct token {
     std::uint8_t more_count = 0;
     std::array<crdt::dot, max_dots - 1> more = {};
 
-    /// more_count takes the top three bits of the shard, so one dot has the bytes of release 0.3.
+    /// more_count takes the top three bits of the shard, so tokens of 0.3 read as one dot.
     template <class Archive>
     void serialize(Archive& archive) {
         constexpr unsigned shard_bits = 29;

@@ -158,7 +158,7 @@ private:
     bool is_open(const manifest::run& run) const {
         return run.generation == manifest_.generation && run.id >= first_open_run_;
     }
-    /// Each process leaves its last tail unjoined, and release 0.3 a part for each append.
+    /// Each process leaves its last tail unjoined, and records of 0.3 have a part for each append.
     bool is_scattered(const manifest::record& record) const {
         return keys_of(record).size() > 2 * (step + record.size / (max_tail() + 1));
     }

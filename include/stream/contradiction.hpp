@@ -42,8 +42,8 @@ struct contradiction {
     wire::digest one; ///< two_results: the two states
     wire::digest other;
 
-    /// The failure for records that were removed before they were read. Release 0.2 cannot decode a
-    /// new stop_reason, so this is input_changed, with the range of offsets in `one`.
+    /// The failure for records that were removed before they were read. Stored jobs have it as
+    /// input_changed, with the range of offsets in `one`.
     static contradiction loss(const position& after, const missing_range& gone) {
         return {stop_reason::input_changed, after, {gone.first, gone.end}, {}};
     }

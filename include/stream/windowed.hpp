@@ -279,7 +279,7 @@ public:
     bool removes() const { return floor().has_value() || windows_.removes(); }
 
     /// The first byte says whether there is a floor, whether it was counted and whether counts
-    /// follow: states without all that are those of the first release.
+    /// follow: states without all that are those of 0.1.
     void write(wire::writer& w) const {
         const bool counted = has_counts();
         const unsigned first = (floor() ? has_floor : 0U) | (counted ? counts_follow : 0U) |

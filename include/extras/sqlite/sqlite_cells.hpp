@@ -149,8 +149,8 @@ private:
         "CREATE TRIGGER IF NOT EXISTS joinery_on_delete AFTER DELETE ON joinery_cells BEGIN "
         "REPLACE INTO joinery_deleted SELECT 1, max(old.version, coalesce(max(version), 0)) FROM "
         "joinery_deleted; END";
-    // The version of a cell without a row is above all that was deleted. The gap keeps a row that
-    // 0.2 makes, from 1 on, from having this version when a write arrives that expects no row.
+    // The version of a cell without a row is above all that was deleted. Rows of 0.2 count from 1,
+    // and the gap keeps them from having this version when a write arrives that expects no row.
     static constexpr std::uint64_t gap = 1U << 20U;
     static std::string missing() {
         const std::string step = std::to_string(gap);

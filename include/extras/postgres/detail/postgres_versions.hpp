@@ -17,8 +17,7 @@ namespace joinery::extras::detail {
 ///            least at the start of the epoch, whether it was written there or not.
 /// Invariant  the epoch is at least the timeline, and rises with each change of the mark. It
 ///            follows from the table and the mark alone, so a standby that missed the record of an
-///            epoch still begins a greater one. Release 0.2 takes the timeline for the epoch; each
-///            of its writes raises the version here as well.
+///            epoch still begins a greater one. Rows of 0.2 have the timeline as their epoch.
 class postgres_versions {
 public:
     struct row {
@@ -53,8 +52,8 @@ public:
         const std::uint64_t raised = (std::max)(stored, timeline_ << bits);
         return raised >= start() ? raised : start() + raised % (std::uint64_t{1} << bits);
     }
-    /// Above all that was deleted. The gap keeps a row that 0.2 makes, from the start of the
-    /// timeline on, from having this version when a write arrives that expects no row.
+    /// Above all that was deleted. Rows of 0.2 count from the start of the timeline, and the gap
+    /// keeps them from having this version when a write arrives that expects no row.
     std::uint64_t of_missing(std::uint64_t deleted) const {
         constexpr std::uint64_t gap = 1U << 20U;
         return deleted <= timeline_ << bits ? start() : (of_row(deleted) / gap + 1) * gap;

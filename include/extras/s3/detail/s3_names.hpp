@@ -14,7 +14,7 @@
 namespace joinery::extras::detail::s3 {
 
 /// The names of a store's objects. They begin with the prefix as it is, unless the bucket has
-/// objects under its escaped spelling, where release 0.3 reads and writes.
+/// objects under its escaped spelling, as stores of 0.3 have.
 class names {
 public:
     explicit names(const std::string& prefix)

@@ -9,7 +9,7 @@
 namespace joinery::gossip::detail {
 
 /// The record that says that a disk began empty, and that its replica has not caught up since.
-/// It has no bytes, so a disk with nothing else is still new, also to earlier releases.
+/// It has no bytes, so a disk with nothing else is still new.
 ///
 /// Invariant  it is stored before any state is, and erased only after the state with which the
 ///            replica caught up is stored.

@@ -102,8 +102,7 @@ struct log_start {
     }
 };
 
-/// The id in a snapshot whose state is in its log. Nothing was ever written under it, so release
-/// 0.2, which takes it where that log is cut short, uses no dot twice.
+/// The id in a snapshot whose state is in its log. Nothing is ever written under it.
 inline crdt::replica_id provisional_id(const std::string& name, std::uint64_t log) {
     return crdt::replica_id::of(name, log);
 }

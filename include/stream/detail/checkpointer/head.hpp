@@ -23,7 +23,7 @@ namespace joinery::stream::detail::checkpointing {
 inline constexpr std::uint32_t nobody = ~std::uint32_t{0};
 inline constexpr std::uint64_t max_wait_ms = 86'400'000;
 
-/// What a job can have beyond release 0.5. A worker needs the option of the same name.
+/// The features that a head can name. A worker needs the option of the same name.
 inline constexpr const char* journals_feature = "has_journals";
 inline constexpr const char* ties_feature = "tied_inputs";
 
@@ -48,7 +48,7 @@ struct epoch_record : epoch_statistics {
 };
 
 /// What a restore has to know beyond a checkpoint's content. The notes fill 16 bytes in which
-/// release 0.5 keeps a hash that it copies and never reads. Such a hash lacks the tag.
+/// heads of 0.5 have an unused hash. Such a hash lacks the tag.
 class checkpoint_notes {
 public:
     checkpoint_notes() = default;
@@ -211,8 +211,8 @@ struct head {
     }
 };
 
-/// The frame of a head with features. Its type keeps out release 0.5, which would write the head
-/// back without them. `Head` is a reference for writing.
+/// The frame of a head with features. Its type tells it from a head without any, as those of
+/// 0.5 are. `Head` is a reference for writing.
 template <class Head = head>
 struct featured_head {
     static constexpr std::string_view schema_name = "checkpointer_featured_head";

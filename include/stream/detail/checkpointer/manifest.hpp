@@ -93,7 +93,7 @@ struct stored_journal {
 };
 using stored_journals = std::map<std::uint32_t, stored_journal>;
 
-/// A checkpoint, or one member's share of it. Its journals are no part of the bytes of release 0.5,
+/// A checkpoint, or one member's share of it. Its journals are stored apart, as 0.5 has none,
 /// so the reader of a manifest reads them next, and then asks is_valid().
 ///
 /// Invariant  each extent lies within a listed object, and an object's extents do not exceed it.

@@ -133,7 +133,7 @@ struct floor_record {
         if (newest.what) newest.write(w);
         if (other.what) other.write(w);
     }
-    /// Returns true for a floor of the first release, which has a certificate alone: see settle().
+    /// Returns true for a floor of 0.1, which has a certificate alone: see settle().
     bool read(wire::reader& r) {
         *this = {};
         epoch = r.varint();
@@ -154,7 +154,7 @@ struct floor_record {
         return false;
     }
 
-    /// For a floor of the first release: the plan and the signers from the records beside it.
+    /// For a floor of 0.1: the plan and the signers from the records beside it.
     /// Without them it does not count.
     void settle(const plan* under, const signer_set* signers) {
         if (under != nullptr) {

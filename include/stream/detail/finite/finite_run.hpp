@@ -257,7 +257,7 @@ private:
             which, config_.cut_every(), options_.skip_bad, options_.accept_loss, {}};
         if (const auto* origin = known.origins.find(which))
             result.origin = origin->value().value_or(0);
-        else if (known.stable(which).offset != 0) // begun by release 0.2
+        else if (known.stable(which).offset != 0) // a job of 0.2 has no origins
             result.origin = 0;
         return result;
     }

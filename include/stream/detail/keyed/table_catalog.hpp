@@ -18,7 +18,7 @@ namespace joinery::stream::detail::keyed {
 /// Compares a program's types of one table with those that a key group has stored, and stores them.
 ///
 /// State      two records in each group: the table_type, and the value_layout unless that is empty.
-///            Workers of 0.6 update only the first, so the layout may lack fields or be absent.
+///            In a group that 0.6 has written, the layout may lack fields or be absent.
 class table_catalog {
 public:
     /// What one group has of this table.

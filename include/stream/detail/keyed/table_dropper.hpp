@@ -40,10 +40,10 @@ struct drop_marker {
 
 /// Erases tables by ordinary tombstones, a slice with each seal.
 ///
-/// Invariant  a group loses a table's entries first, then their timers, and last its type. A worker
-///            of 0.6, which ignores the marker, therefore always finds a valid table.
+/// Invariant  a group loses a table's entries first, then their timers, and last its type. So each
+///            checkpoint has a valid table.
 /// Cost       each entry is read once. A restore starts again at the table's first key, since a
-///            worker of 0.6 may have added entries.
+///            group that 0.6 has written may have entries that are newer than the marker.
 class table_dropper {
 public:
     explicit table_dropper(std::size_t slice) : slice_(slice) {}

@@ -13,7 +13,7 @@ enum class reserved_table : std::uint8_t {
     sink_key,
     inputs,
     watermark,
-    // Workers of 0.6 keep the following tables, but do not update them.
+    // In checkpoints of 0.6 the following tables are absent or stale.
     topics,
     dead_letter_details,
     changed_inputs,
@@ -26,7 +26,7 @@ enum class reserved_table : std::uint8_t {
     merged_windows,
     window_marks,
     totals,
-    // So do workers of 0.7 with these.
+    // So are these in checkpoints of 0.7.
     periods,
     input_notes,
     totals_drops

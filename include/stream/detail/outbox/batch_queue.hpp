@@ -33,7 +33,7 @@ struct outbox_tables {
 
     ordered_table<chunk_name, std::string> chunks;
     keyed_table<std::uint8_t, sink_key> keys; ///< one entry for each group
-    // Workers of 0.6 could not read the following within a chunk.
+    // The following lie beside the chunks, whose stored form has no room for them.
     ordered_table<chunk_name, std::string> letter_details;
     ordered_table<chunk_name, std::uint64_t> chunk_types; ///< keys of `row_types`
     /// The fields of each row type that the group has ever emitted, by their digest.
@@ -193,7 +193,7 @@ private:
         if (auto value = table.find(group_, from))
             table.put(group_, last_chunk(), std::move(*value));
     }
-    /// A worker of 0.6 leaves these entries when it delivers or moves their chunks. No later chunk
+    /// Checkpoints of 0.6 may have such entries of chunks that are gone. No later chunk
     /// gets such a name, since it belongs to a later epoch.
     void erase_orphans(const auto& table) {
         table.scan(group_, {}, {}, [&](const chunk_name& name, const auto&) {

@@ -24,7 +24,7 @@ struct chunk_header {
     std::uint64_t type_digest = 0;  ///< of the fields and the layout
 };
 
-/// What is stored beside a chunk. A chunk that a worker of 0.6 has written or moved has none.
+/// What is stored beside a chunk. Chunks of 0.6 have none.
 struct chunk_notes {
     /// For each dead letter that has any: its offset in the chunk, key, headers and timestamp.
     std::string letter_details;

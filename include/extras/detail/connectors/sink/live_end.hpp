@@ -23,7 +23,7 @@ struct live_end {
     stream::sink_key key;
     std::map<std::string, std::uint64_t> sizes;
 
-    /// The whole file `keys`. Release 0.2 finds no end of its own in it, and fails.
+    /// The whole file `keys`. Its first byte tells it from that of a finite job.
     std::vector<std::byte> encode() const {
         wire::writer body;
         body.u8(2);

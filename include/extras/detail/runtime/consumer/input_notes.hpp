@@ -24,7 +24,7 @@ inline std::optional<stream::timestamp> from_stored(stored_time time) {
 }
 
 /// What a checkpoint has of an input beside its position and its watermark. The notes hold only
-/// while the position is at `offset`, since neither a seek nor a worker of 0.7 updates them.
+/// while the position is at `offset`, since a seek and checkpoints of 0.7 leave them as they were.
 /// input_time explains the times, and input_start the two fields `start_*`.
 struct input_notes {
     using times_by_log = std::map<std::uint64_t, std::int64_t>;

@@ -25,7 +25,7 @@ namespace joinery::extras::detail {
 /// - `streams_closed` is the time until which all groups with a stream have closed their windows.
 ///   The other groups follow it.
 ///
-/// The other fields stop a worker of 0.7, so only what it cannot run with sets them:
+/// Summaries of 0.7 lack the other fields. Only a job that needs one sets it:
 ///
 /// - `progress` is the least event time of the inputs that records have moved in this epoch.
 /// - `known_fields` is the number of fields of a program that has left further ones out.

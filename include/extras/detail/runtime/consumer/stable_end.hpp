@@ -11,8 +11,8 @@
 
 namespace joinery::extras::detail {
 
-/// The end of an input's committed records, or nothing if its source throws. A source that was
-/// written for 0.7 may always throw for end_of_time, or overflow on it and answer too early.
+/// The end of an input's committed records, or nothing if its source throws. A program's own
+/// source may always throw for end_of_time, or overflow on it and answer too early.
 inline std::optional<std::uint64_t> try_stable_end(const consumer_context& context,
                                                    source_port& source, std::uint32_t partition,
                                                    const std::string& input) {

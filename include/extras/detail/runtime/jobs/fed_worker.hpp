@@ -117,7 +117,7 @@ private:
         if constexpr (requires { worker_.note_wait(what); }) worker_.note_wait(what);
     }
 
-    /// Workers of 0.2 have a generation for NATS, and all must write the same one into their cuts.
+    /// Cuts of 0.2 have a generation for NATS, and later cuts of that job must have the same one.
     std::uint64_t generation_of(std::uint32_t p) {
         const std::uint64_t own = source_.generation(p);
         if (own != 0 || worker_.at(p).next() != 0) return own;

@@ -14,7 +14,7 @@ namespace joinery::stream::detail {
 
 /// Up to where windows were closed, and how many updates of each replica lay in them then.
 ///
-/// State      the floor; whether it was counted, which the first release did not do; replica ->
+/// State      the floor; whether it was counted, which one of 0.1 is not; replica ->
 ///            updates in all windows that were ever closed.
 /// Join       the higher floor with its counts; of equal floors the counted one, then the greater
 ///            counts.
