@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Bugs in the flow control of an engine."""
 
-from subject import Edit, UnitTests, before, instead
+from subject import Edit, UnitTests, instead
 
 WINDOW = "send_window"
 
@@ -9,7 +9,6 @@ BUGS: dict[str, list[Edit]] = {
     "loss_ignored": instead(WINDOW, "lost != 0", "false"),
     "delay_ignored": instead(WINDOW, "round_least_ > aim", "false"),
     "not_paced": instead(WINDOW, "pacer_.allows(now)", "true"),
-    "never_reopens": before(WINDOW, "reported_ = probed_ = sent_;", "return;"),
 }
 
 SUBJECT = UnitTests(

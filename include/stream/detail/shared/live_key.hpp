@@ -158,7 +158,7 @@ struct live_key {
         }
         w.varint(marks.size());
         for (const mark& each : marks) each.write(w);
-        if (rules != job_rules::v0_3) { // release 0.3 refuses a key that goes on
+        if (rules != job_rules::v0_3) { // the stored keys of those jobs end here
             w.u8(static_cast<std::uint8_t>(rules));
             w.varint(counted);
             for (const mark& each : marks) detail::put_runs(w, each.logs);
