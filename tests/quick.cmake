@@ -12,7 +12,7 @@ set(quick_tests_of_crdt
   causal_context causality hybrid_clock replica_id version_vector
   bounded_counter causal_counter g_counter pn_counter
   g_set or_set rw_set two_p_set
-  g_map lww_map or_map struct
+  g_map lww_map or_map plain_struct struct
   dw_flag ew_flag lww_register mv_register
   event_log text)
 

@@ -11,6 +11,12 @@ else()
   joinery_skip(docs.first_steps_as_typed "it needs Python")
 endif()
 
+# The names of a plain struct's fields come from the compiler, so g++ must give the bytes too.
+add_executable(joinery_plain_struct crdt/maps/plain_struct_test.cpp)
+target_link_libraries(joinery_plain_struct PRIVATE joinery::crdt joinery_test_main joinery_dev)
+target_compile_options(joinery_plain_struct PRIVATE -O0)
+joinery_file_test(crdt.plain_struct_as_typed joinery_plain_struct crdt/maps/plain_struct_test.cpp)
+
 joinery_missing(missing joinery::asio joinery::kafka joinery::sqlite joinery::zlib)
 if(missing)
   joinery_skip(examples.consumer_syntax "it needs ${missing}")

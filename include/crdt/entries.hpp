@@ -61,7 +61,8 @@ wire::digest whole_version(const S& s) {
     if constexpr (wire::native<S> && wire::detail::has_brief_form<S>)
         if (wire::detail::brief_writer out; wire::detail::write_brief(out, s))
             return wire::content_digest(out.bytes());
-    return s == S{} ? wire::digest{} : version_of([&](wire::writer& w) { wire::put(w, s); });
+    return crdt::is_bottom(s) ? wire::digest{}
+                              : version_of([&](wire::writer& w) { wire::put(w, s); });
 }
 
 using entry_function = containers::function_ref<void(entry_id, const wire::digest&)>;
@@ -143,7 +144,7 @@ struct for_each_entry_fn {
             });
         } else if constexpr (requires { s.for_each_entry(path, f); }) {
             visit_container<S>(f, [&](auto& told) { s.for_each_entry(path, told); });
-        } else if (!(s == S{})) {
+        } else if (!crdt::is_bottom(s)) {
             f(path, whole_version(s));
         }
     }
@@ -160,7 +161,7 @@ struct touched_fn {
             });
         } else if constexpr (requires { s.touched(delta, path, f); }) {
             visit_container<S>(f, [&](auto& told) { s.touched(delta, path, told); });
-        } else if (!(delta == S{})) {
+        } else if (!crdt::is_bottom(delta)) {
             for_each_entry_fn{}(s, f, path);
         }
     }
@@ -323,7 +324,7 @@ struct split_fn {
             });
         } else if constexpr (requires { s.split(max_bytes, f); }) {
             s.split(max_bytes, f);
-        } else if (!(s == S{})) {
+        } else if (!crdt::is_bottom(s)) {
             f(S(s));
         }
     }

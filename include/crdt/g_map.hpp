@@ -41,10 +41,8 @@ struct map_access;
 /// Source     Baquero et al. 2017, composition of state-based CRDTs.
 template <class K, class L>
 class g_map {
-    static_assert(wire::reflected<L> || detail::has_merge<L>,
-                  "the values of a g_map are CRDTs: for plain values, take crdt::lww_map<K, V>. "
-                  "For a struct of CRDTs, name its members with BOOST_HANA_DEFINE_STRUCT from "
-                  "<joinery/crdt/struct.hpp>");
+    static_assert(std::is_aggregate_v<L> || wire::reflected<L> || detail::has_merge<L>,
+                  "the values of a g_map are CRDTs: for plain values, take crdt::lww_map<K, V>");
     static_assert(element<detail::checked<K>> && join_semilattice<checked_lattice<L>>);
 
 public:
@@ -84,11 +82,11 @@ public:
         if (fresh_key) {
             L fresh{};
             change = mutate(fresh);
-            if (!(fresh == L{})) values_.insert(at, {key, std::move(fresh)});
+            if (!crdt::is_bottom(fresh)) values_.insert(at, {key, std::move(fresh)});
         } else {
             change = mutate(at.entry->second);
         }
-        if (change == L{}) {
+        if (crdt::is_bottom(change)) {
             delta.values_.clear();
         } else {
             writes_.add_one();
@@ -122,7 +120,7 @@ public:
                     crdt::merge(value, change);
                 crdt::merge(change, f(value, next->item->second));
             }
-            if (change == L{}) continue;
+            if (crdt::is_bottom(change)) continue;
             auto& entry = changes.next();
             if (known)
                 entry.first = at->first;
@@ -138,7 +136,7 @@ public:
     /// A delta of one key, made of the value's delta; nothing is merged.
     static g_map lift(const K& key, L change) {
         g_map delta;
-        if (change == L{}) return delta;
+        if (crdt::is_bottom(change)) return delta;
         delta.values_.append({key, std::move(change)});
         delta.writes_.add_one();
         return delta;
@@ -217,7 +215,7 @@ public:
             return key_and_value{known != nullptr ? known->first : key,
                                  make(known != nullptr ? known->second : nothing)};
         });
-        if (made.second == nothing) {
+        if (crdt::equal(made.second, nothing)) {
             delta.values_.clear();
             return delta;
         }
@@ -258,7 +256,7 @@ public:
     g_map map_values(F f) const {
         g_map mapped;
         for (const auto& [key, value] : values_)
-            if (L changed = f(key, value); !(changed == L{}))
+            if (L changed = f(key, value); !crdt::is_bottom(changed))
                 mapped.values_.append({key, std::move(changed)});
         return mapped;
     }
@@ -323,7 +321,7 @@ public:
         auto ahead = entry;
         for (std::size_t n = 0; entry != values_.end() && !at.paused(); ++entry, --n) {
             for (; n < 16 && ahead != values_.end(); ++n, ++ahead) detail::prefetch_payload(*ahead);
-            if (L part = detail::next_piece_of(entry->second, at); !(part == L{}))
+            if (L part = detail::next_piece_of(entry->second, at); !crdt::is_bottom(part))
                 piece.values_.append({entry->first, std::move(part)});
             if (at.paused()) at.pause(entry->first);
         }
@@ -400,12 +398,12 @@ public:
     void read(wire::reader& r) { detail::map_codec<K, L>::read(r, values_); }
 
     friend bool operator==(const g_map& a, const g_map& b) {
-        const auto alike = [](const auto& x, const auto& y) {
-            return detail::spelled_alike(x.first, y.first);
+        const auto same = [](const auto& x, const auto& y) {
+            return x.first == y.first && crdt::equal(x.second, y.second) &&
+                   (detail::one_spelling<K>() || detail::spelled_alike(x.first, y.first));
         };
-        return a.values_ == b.values_ &&
-               (detail::one_spelling<K>() ||
-                std::equal(a.values_.begin(), a.values_.end(), b.values_.begin(), alike));
+        return a.size() == b.size() && (a.empty() || std::equal(a.values_.begin(), a.values_.end(),
+                                                                b.values_.begin(), same));
     }
 
 private:
@@ -423,7 +421,7 @@ private:
         const auto take = [&](const K& key) {
             const auto at = values_.find(key);
             if (at == values_.end() || part.contains(key)) return;
-            if (L piece = f(at->first, at->second); !(piece == L{}))
+            if (L piece = f(at->first, at->second); !crdt::is_bottom(piece))
                 part.join_at(at->first, std::move(piece));
         };
         if (!detail::known_keys::for_each<K>(ids, path, take)) return map_values(f);

@@ -117,7 +117,6 @@ private:
                            S& state) {
         bool whole = false;
         wire::for_each_field<S>([&]<class Field>(Field) {
-            using type = typename Field::template type<S>;
             if (r.ids() != wire::field_ids::by_name && Field::retyped(id)) {
                 r.fail_newer(wire::errc::wrong_type);
                 r.name_failure(Field::name());
@@ -128,7 +127,7 @@ private:
             wire::get(r, Field::get(state));
             r.widen(outer);
             whole = r.skipped_fields() == skipped;
-            if (whole && Field::get(state) == type{}) r.fail(wire::errc::non_canonical);
+            if (whole && crdt::is_bottom(Field::get(state))) r.fail(wire::errc::non_canonical);
             if (!r.ok()) r.name_failure(Field::name());
         });
         return whole;

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "../wire/fields.hpp"
+#include "detail/value/mergeable.hpp"
 #include "dot.hpp"
 
 #include <compare>
@@ -10,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-// For users: each type brings the macros that make a struct of it.
+// For users: each type brings the macros that name the fields of a struct of values.
 #include <boost/hana/adapt_struct.hpp>
 #include <boost/hana/define_struct.hpp>
 
@@ -51,28 +52,12 @@ concept has_difference = requires(const L& a) {
     { a.difference(a) } -> std::same_as<L>;
 };
 
-template <class L>
-concept has_merge = requires(L& a, const L& b) {
-    { a.merge(b) } -> std::same_as<bool>;
-} || requires(L& a, const L& b, report* found) {
-    { a.merge(b, found) } -> std::same_as<bool>;
-};
-
-/// Whether crdt::merge compiles for it.
-template <class L>
-constexpr bool merges() {
-    if constexpr (wire::reflected<L>)
-        return []<class... Field>(wire::fields<Field...>) {
-            return (merges<typename Field::template type<L>>() && ...);
-        }(wire::fields_of<L>{});
-    else
-        return has_merge<L>;
-}
-
 struct merge_fn {
     template <class L>
     bool operator()(L& a, const L& b, report* found = nullptr) const {
-        if constexpr (wire::reflected<L>) {
+        if constexpr (!merges<L>()) {
+            return refuse_unless_crdt<L>();
+        } else if constexpr (wire::reflected<L>) {
             bool grew = false;
             wire::for_each_field<L>(
                 [&]<class Field>(Field) { grew |= (*this)(Field::get(a), Field::get(b), found); });
@@ -82,15 +67,6 @@ struct merge_fn {
                              }) {
             return a.merge(b, found);
         } else {
-            // Not lattice_check, which also demands operator==.
-            static_assert(
-                requires {
-                    { a.merge(b) } -> std::same_as<bool>;
-                },
-                "this type or struct member is no CRDT: name the members of a struct of CRDTs with "
-                "BOOST_HANA_DEFINE_STRUCT from <joinery/crdt/struct.hpp>, and put a plain value "
-                "into a register, such as crdt::lww_register<T>. A CRDT of your own needs `bool "
-                "merge(const T&)`");
             return a.merge(b);
         }
     }
@@ -138,6 +114,13 @@ struct leq_fn {
     }
 };
 
+struct is_bottom_fn {
+    template <class L>
+    [[nodiscard]] bool operator()(const L& a) const {
+        return wire::detail::equal_fn{}(a, L{});
+    }
+};
+
 struct compare_fn {
     template <class L>
     [[nodiscard]] std::partial_ordering operator()(const L& a, const L& b) const {
@@ -177,6 +160,10 @@ inline constexpr detail::join_fn join{};
 inline constexpr detail::extend_fn extend{};
 /// The lattice order: `b` already contains everything in `a`.
 inline constexpr detail::leq_fn leq{};
+/// `a == b`, also for a struct of CRDTs that has no such operator.
+inline constexpr wire::detail::equal_fn equal{};
+/// Whether it is the least element, `L{}`. A delta that changes nothing is.
+inline constexpr detail::is_bottom_fn is_bottom{};
 /// Both directions of leq: causality, never a total order.
 inline constexpr detail::compare_fn compare{};
 /// The smallest δ with known ⊔ δ == known ⊔ a.
@@ -184,31 +171,26 @@ inline constexpr detail::difference_fn difference{};
 
 /// A join-semilattice: a regular type whose default value is the least element. A type brings
 /// `bool merge(const L&, report* = nullptr)` (and `leq`, `difference` when it can do better than
-/// the default); a Hana struct of lattices is one by its fields. testing/laws.hpp checks:
+/// the default); a struct of lattices is one by its fields, and needs no operator==.
+/// testing/laws.hpp checks:
 ///     idempotent   a ⊔ a       == a               commutative  a ⊔ b   == b ⊔ a
 ///     associative  (a ⊔ b) ⊔ c == a ⊔ (b ⊔ c)     identity     a ⊔ L{} == a
 ///     inflation    leq(a, a ⊔ b)                  growth       merge(a, b) == !leq(b, a)
 ///     delta        before ⊔ δ == after            difference   known ⊔ (a − known) == known ⊔ a
 /// They hold for every value that can be decoded, not only for what correct replicas send.
 template <class L>
-concept join_semilattice = std::regular<L> && detail::merges<L>();
+concept join_semilattice = std::semiregular<L> && detail::merges<L>() && detail::compares<L>();
 
 namespace detail {
 
 /// The first line of an error that says what a user's state lacks.
 template <class L>
 struct lattice_check {
-    static_assert(wire::reflected<L> || has_merge<L>,
-                  "this type is no CRDT yet: name the members of the struct, which are CRDTs, with "
-                  "BOOST_HANA_DEFINE_STRUCT from <joinery/crdt/struct.hpp>");
-    static_assert(!wire::reflected<L> || merges<L>(),
-                  "a member of this struct is no CRDT: put a plain value into a register, such as "
-                  "crdt::lww_register<T>");
-    static_assert(std::equality_comparable<L>,
-                  "this struct of CRDTs has no operator==: add to it `friend bool operator==(const "
-                  "T&, const T&) = default;`");
-    static_assert(std::regular<L> || !std::equality_comparable<L>,
-                  "a CRDT can be copied and has a default constructor");
+    static_assert(refuse_unless_crdt<L>());
+    static_assert(!merges<L>() || compares<L>(),
+                  "this CRDT has no operator==: add to it `friend bool operator==(const T&, const "
+                  "T&) = default;`");
+    static_assert(std::semiregular<L>, "a CRDT can be copied and has a default constructor");
     using type = L;
 };
 

@@ -48,8 +48,8 @@ std::tuple<row_column<K, Row, Field>...> row_columns(wire::fields<Field...>);
 /// Cost       update, contains O(log n) plus the field's; find and erase O(row log n).
 template <class K, class Row>
 class row_map {
-    static_assert(wire::reflected<Row>, "the row of a row_map is a struct that names its members "
-                                        "with BOOST_HANA_DEFINE_STRUCT; for one CRDT take or_map");
+    static_assert(wire::reflected<checked_lattice<Row>>,
+                  "the row of a row_map is a struct of CRDTs; for one CRDT take or_map");
 
 public:
     static constexpr std::string_view schema_name = "row_map";

@@ -10,15 +10,15 @@ namespace joinery::crdt {
 /// A struct of lattices is a lattice: the product, field by field.
 ///
 ///     struct cart {
-///         BOOST_HANA_DEFINE_STRUCT(cart,
-///             (crdt::g_counter, visits),
-///             (crdt::or_set<std::string>, items));
-///         static constexpr std::string_view schema_name = "cart";
-///         friend bool operator==(const cart&, const cart&) = default;
+///         crdt::or_set<std::string> items;
+///         crdt::g_counter visits;
 ///     };
 ///
-/// merge, leq, difference, entries, encoding: all derived. A field is known on the wire by a hash
-/// of its name, so fields may be added and reordered, but not renamed.
+/// merge, leq, difference, equal, entries and the encoding are all derived. A field is known on the
+/// wire by a hash of its name, so fields may be added and reordered, but not renamed.
+///
+/// The struct is an aggregate: its fields are public, and it has no constructor. Any other class
+/// names its fields with BOOST_HANA_DEFINE_STRUCT. Both forms have the same bytes.
 template <class S>
 concept crdt_struct = wire::reflected<S> && join_semilattice<S>;
 

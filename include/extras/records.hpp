@@ -184,9 +184,9 @@ private:
             call.first_read = receipt::latest(found.updates);
             call.delta.emplace(); // the id counts as used even if the function throws
             call.delta = crdt::difference(changed(by->id), found.state);
-            if (*call.delta != T{}) ++by->updates;
+            if (!crdt::is_bottom(*call.delta)) ++by->updates;
         }
-        if (*call.delta == T{}) return false;
+        if (crdt::is_bottom(*call.delta)) return false;
         if (!call.first_read.is_in(found.updates) &&
             storage::detail::mentions_shared_id(*call.delta))
             return call.give_up("the update depends on only_store writes that may have been lost");

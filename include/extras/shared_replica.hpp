@@ -217,7 +217,7 @@ private:
         return try_step("on_change_delayed", [&] {
             const std::vector<State> deltas = replica_.next_changes(cursor);
             for (const State& each : deltas)
-                if (!(each == State{})) attempt("on_change_failed", [&] { callback(each); });
+                if (!crdt::is_bottom(each)) attempt("on_change_failed", [&] { callback(each); });
             return !deltas.empty();
         });
     }

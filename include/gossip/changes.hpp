@@ -106,7 +106,7 @@ private:
                 found_->is_incomplete = true;
             return made;
         });
-        if (had_no_effect_ != nullptr && delta == Part{}) *had_no_effect_ = true;
+        if (had_no_effect_ != nullptr && crdt::is_bottom(delta)) *had_no_effect_ = true;
         if (found_ != nullptr) found_->stamps.add(part, delta);
         crdt::extend(joined, delta);
         is_torn_ = was_torn;

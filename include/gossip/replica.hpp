@@ -278,7 +278,7 @@ private:
         std::vector<std::byte> bytes;
         const auto mutate = [&](shared& all) { return shared{f(all.state), {}}; };
         const auto number = [&](shared& all, shared& made) {
-            if (made.state == bottom_) return;
+            if (crdt::equal(made.state, bottom_)) return;
             changed = true;
             const auto [own, mark] = core.begin_update(id);
             if (made.numbers.size() != 0) made.numbers = {};

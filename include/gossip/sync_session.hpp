@@ -22,7 +22,7 @@ namespace joinery::gossip {
 /// Cost       one round trip if the documents are equal, and four to six for a few changes.
 ///            Bytes grow with the difference and with the causal context.
 /// Source     docs/internals/sync-protocol.md.
-template <crdt::replicated State>
+template <class State>
 class sync_session {
 public:
     /// `seed` is a new random number for each session. Precondition: the document is not moved,

@@ -135,8 +135,8 @@ public:
     }
 
     friend bool operator==(const accumulator& a, const accumulator& b) {
-        return a.partition_ == b.partition_ && a.next_ == b.next_ && a.state_ == b.state_ &&
-               a.kept_ == b.kept_;
+        return a.partition_ == b.partition_ && a.next_ == b.next_ &&
+               crdt::equal(a.state_, b.state_) && a.kept_ == b.kept_;
     }
 
 private:

@@ -320,7 +320,7 @@ public:
         return grew;
     }
     Checkpoint difference(const Checkpoint& known) const { return of(all_.difference(known.all_)); }
-    bool leq(const Checkpoint& other) const { return difference(other) == Checkpoint{}; }
+    bool leq(const Checkpoint& other) const { return crdt::is_bottom(difference(other)); }
 
     template <class F>
     void for_each_entry(crdt::entry_id path, F& f) const {

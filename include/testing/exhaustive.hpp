@@ -18,6 +18,7 @@
 #include "../crdt/replica_id.hpp"
 #include "../wire/codec.hpp"
 #include "../wire/hash.hpp"
+#include "detail/equality.hpp"
 #include "visibility.hpp"
 
 namespace joinery::testing {

@@ -11,6 +11,7 @@
 #include "../crdt/lattice.hpp"
 #include "../crdt/replica_id.hpp"
 #include "../gossip/random.hpp"
+#include "detail/equality.hpp"
 
 namespace joinery::testing {
 

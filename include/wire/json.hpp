@@ -72,9 +72,10 @@ void load(JSONInputArchive& archive, T& value) {
     value = std::move(read);
 }
 
-template <class T>
+// The archive is checked first, since the probe of plain_struct finds this function too.
+template <std::same_as<JSONOutputArchive> Archive, class T>
     requires joinery::wire::detail::field_coded<T>
-void save(JSONOutputArchive& archive, const T& object) {
+void save(Archive& archive, const T& object) {
     joinery::wire::for_each_field<T>(
         [&]<class F>(F) { archive(make_nvp(F::name(), F::get(object))); });
 }

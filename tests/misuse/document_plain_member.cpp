@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-// DOCUMENT is document or stored_document, whose constraint alone would not name the cause.
+// DOCUMENT is document or stored_document.
 #include <crdt/g_counter.hpp>
 #include <gossip/stored_document.hpp>
 
 struct page {
-    BOOST_HANA_DEFINE_STRUCT(page, (joinery::crdt::g_counter, visits), (int, rank));
-    bool operator==(const page&) const = default;
+    joinery::crdt::g_counter visits;
+    int rank;
 };
 
-using checked = joinery::gossip::DOCUMENT<joinery::crdt::checked_lattice<page>>;
+static_assert(sizeof(joinery::gossip::DOCUMENT<page>) != 0);

@@ -1,8 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <crdt/g_counter.hpp>
 
+struct counts {
+    joinery::crdt::g_counter visits;
+    int rank;
+};
 struct page {
-    BOOST_HANA_DEFINE_STRUCT(page, (joinery::crdt::g_counter, visits), (int, rank));
+    joinery::crdt::g_counter likes;
+    counts today;
 };
 
 bool absorb(page& mine, const page& theirs) { return joinery::crdt::merge(mine, theirs); }

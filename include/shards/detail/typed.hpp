@@ -143,7 +143,7 @@ private:
         const State& made = change.is_torn() || found.is_incomplete
                                 ? typed_value<State>::of(frame.space)
                                 : change.delta();
-        if (made == State{}) return;
+        if (crdt::is_bottom(made)) return;
         end.max_stamp = crdt::max_stamp(made);
         wire::put(frame.delta, made);
     }

@@ -3,6 +3,7 @@
 
 #include "../../crdt/entries.hpp"
 #include "../../crdt/lattice.hpp"
+#include "equality.hpp"
 
 #include <cstddef>
 #include <optional>

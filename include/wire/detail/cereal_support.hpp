@@ -49,11 +49,15 @@ inline constexpr bool cereal_writes =
 
 } // namespace detail
 
+// Only a writer finds this one. The probe of plain_struct must not, since it decides `direct`.
+namespace detail::for_writer {
 template <class T>
-    requires detail::direct<T>
+    requires direct<T>
 void save(writer& w, const T& value) {
-    put(w, value);
+    wire::put(w, value);
 }
+} // namespace detail::for_writer
+
 template <class T>
     requires detail::direct<T>
 void load(reader& r, T& value) {

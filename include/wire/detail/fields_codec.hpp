@@ -20,6 +20,14 @@ namespace joinery::wire::detail {
 // unknown_members, or beside the struct; a known member that is a struct itself has there, under
 // its own id, what is unknown of it.
 
+/// Cereal functions that follow the first use of a plain struct would be ignored.
+template <class T>
+constexpr void check_cereal_is_not_late() {
+    if constexpr (plain_struct<T>)
+        static_assert(!has_cereal<T, lookup::at_encoding>,
+                      "declare the cereal functions of this struct before its first use");
+}
+
 /// What the program does not know of a struct, null if that is nothing.
 template <class T>
 const unknown_members* unknown_of(const T& object, const unknown_members* beside) {
@@ -59,7 +67,7 @@ void put_fields_by_name(writer& w, const T& object) {
         constexpr std::array<std::uint32_t, sizeof...(F) + 1> ids{F::id..., 0};
         const std::array<bool, sizeof...(F) + 1> absent{
             (holds_unknown<typename F::template type<T>> ||
-             F::get(object) == typename F::template type<T>{})...,
+             equal_fn{}(F::get(object), typename F::template type<T>{}))...,
             true};
         w.varint(static_cast<std::size_t>(std::count(absent.begin(), absent.end(), false)));
         for (std::uint32_t last = 0;;) { // few structs have many fields
@@ -89,6 +97,7 @@ constexpr bool keeps_unknown() {
 /// writes them is not compiled.
 template <class T, class Beside = std::nullptr_t>
 void put_fields(writer& w, const T& object, Beside beside = nullptr) {
+    check_cereal_is_not_late<T>();
     static_assert(
         names_all_members<T>(),
         "a member or a base of this struct is missing in its BOOST_HANA macro, so it would "
@@ -174,7 +183,7 @@ bool has_id(reader& r, std::uint32_t id) {
 template <class Type>
 bool is_missing(const reader& r, const Type& value) {
     if constexpr (field_coded<Type> || is_array<Type> || is_tuple<Type> || is_variant<Type>)
-        if (r.ids() == field_ids::by_name) return value == Type{};
+        if (r.ids() == field_ids::by_name) return equal_fn{}(value, Type{});
     return is_zero(value);
 }
 
@@ -220,6 +229,7 @@ void get_unknown(reader& r, std::uint32_t id, unknown_members* unknown) {
 
 template <class T>
 void get_fields(reader& r, T& object, unknown_members* unknown) {
+    check_cereal_is_not_late<T>();
     const level inside(r);
     if (!inside) return;
     const std::size_t n = r.count(sizeof(std::uint32_t) + 1, 0);

@@ -11,6 +11,7 @@
 #include <boost/hana/concept/struct.hpp>
 
 #include "../schema.hpp"
+#include "plain_struct.hpp"
 #include "traits.hpp"
 
 namespace joinery::wire::detail {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "../../../wire/codec.hpp"
+#include "../../lattice.hpp"
 #include "copy_charges.hpp"
 #include "ordered_chunks.hpp"
 
@@ -51,7 +52,7 @@ private:
             into.clear();
             throw;
         }
-        if (r.ok() && !(value == L{})) return;
+        if (r.ok() && !crdt::is_bottom(value)) return;
         into.clear();
         // It may have had only fields that this build does not know.
         if (r.skipped_fields() == skipped) r.fail(wire::errc::non_canonical);
@@ -69,9 +70,9 @@ private:
             wire::get(r, key);
             wire::get(r, value);
             if (!r.ok()) return;
-            const bool strange = r.skipped_fields() != skipped && value == bottom;
+            const bool strange = r.skipped_fields() != skipped && crdt::equal(value, bottom);
             const bool falls = previous != nullptr && !precedes(*previous, key);
-            if ((value == bottom && !strange) || (falls && !r.sorts()))
+            if ((crdt::equal(value, bottom) && !strange) || (falls && !r.sorts()))
                 return r.fail(wire::errc::non_canonical);
             sorted = sorted && !falls;
             previous = &key;

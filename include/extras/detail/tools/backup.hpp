@@ -122,10 +122,10 @@ void back_up(const std::string& folder, const tool_output& to, bool is_forced, c
                                  (damage.starts_with(gossip::log_file::prefix) ? remedy : ""));
     if (to.lies_in(folder))
         throw std::runtime_error(to.name() + ": a backup must lie outside the replica's folder");
-    const bool is_empty = found.state() == State{};
+    const bool is_empty = crdt::is_bottom(found.state());
     const auto is_lost = [&](const std::vector<storage::stored_record>& records) {
         const auto last = replica_of_backup<State>(records);
-        return (is_empty && last.state() != State{}) || found.knows_no_writer_of(last);
+        return (is_empty && !crdt::is_bottom(last.state())) || found.knows_no_writer_of(last);
     };
     if (!is_forced) expect_replaceable(to, how, is_empty, is_lost);
     // An empty log is legal, and a backup of a healthy replica prints nothing.

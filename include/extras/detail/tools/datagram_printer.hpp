@@ -172,7 +172,7 @@ private:
         if (!decodes(wire::unknown_fields::refuse)) {
             decodes(wire::unknown_fields::skip);
             out << prefix << "has data that is not of " << type_with_fields<State>() << '\n';
-        } else if (delta.state == State{}) {
+        } else if (crdt::is_bottom(delta.state)) {
             out << prefix << "no change of the state\n";
         }
         for (const fact& each : facts_of(delta.state, names))

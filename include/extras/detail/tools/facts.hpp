@@ -64,7 +64,7 @@ public:
 
     template <class T>
     void add(const std::string& path, const T& x) {
-        if (x == T{}) return;
+        if (crdt::is_bottom(x)) return;
         const std::size_t before = found.size();
         take_apart(path, x);
         if (found.size() == before)

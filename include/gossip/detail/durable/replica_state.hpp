@@ -68,7 +68,7 @@ public:
         content part;
         if (!this->decode(estate, part))
             part = {};
-        else if (detail::cancellations(part) == content{})
+        else if (crdt::is_bottom(detail::cancellations(part)))
             return {};
         return wire::encode_nested(
             crdt::difference(detail::live_dots(this->local.state()), crdt::context(part)));
@@ -91,10 +91,11 @@ public:
         return wire::encode_nested(std::exchange(stored_.content, {}));
     }
     std::vector<std::byte> withheld() const override {
-        return withheld_ == content{} ? std::vector<std::byte>() : wire::encode_nested(withheld_);
+        return crdt::is_bottom(withheld_) ? std::vector<std::byte>()
+                                          : wire::encode_nested(withheld_);
     }
     void spread_withheld() override { // with its numbers, which have the run's mark
-        if (withheld_ == content{}) return;
+        if (crdt::is_bottom(withheld_)) return;
         this->unsent_.add_joined(this->local, withheld_);
         withheld_ = {};
     }

@@ -40,7 +40,7 @@ public:
                                                 const wire::limits& allowed) override {
         auto image = replica_image<State>::decoded(bytes, allowed);
         if (!image) return std::nullopt;
-        if (content == numbered<State>{})
+        if (crdt::is_bottom(content))
             content = std::move(image->content);
         else
             crdt::merge(content, image->content);
@@ -54,7 +54,7 @@ public:
         crdt::merge(content, delta);
         kept.merge(beside);
     }
-    bool is_blank() const override { return content.state == State{}; }
+    bool is_blank() const override { return crdt::is_bottom(content.state); }
 };
 
 } // namespace joinery::gossip::detail

@@ -55,7 +55,8 @@ bool has_seen(const State& state, const State& dots) {
             all = all && own != nullptr && detail::has_seen(*own, value);
         }
     } else {
-        all = dots == State{} || crdt::difference(dots, crdt::context(state)) == State{};
+        all =
+            crdt::is_bottom(dots) || crdt::is_bottom(crdt::difference(dots, crdt::context(state)));
     }
     return all;
 }

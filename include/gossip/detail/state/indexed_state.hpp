@@ -170,7 +170,7 @@ public:
             try {
                 if (!check) return f(state_);
                 State delta = f(state_);
-                if (crdt::join(*before, delta) != state_)
+                if (!crdt::equal(crdt::join(*before, delta), state_))
                     throw std::logic_error(
                         "gossip: the delta of an update is not what the update did");
                 finish(state_, delta);
@@ -380,7 +380,7 @@ private:
         // Nothing tells the dots that the update has cancelled from those that were overwritten
         // before, so they need all live dots of their field.
         const auto add_if_cancels = []<class Field>(const Field& whole, Field& part) {
-            if (!(detail::cancellations(whole) == Field{})) crdt::merge(part, whole);
+            if (!crdt::is_bottom(detail::cancellations(whole))) crdt::merge(part, whole);
         };
         earlier.for_each_unexplained(detail::visible_part(state_), detail::visible_part(delta),
                                      add_if_cancels);

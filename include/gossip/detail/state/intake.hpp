@@ -34,7 +34,7 @@ public:
     void end(bool grew, const State& delta, std::span<const std::byte> bytes = {}) {
         if (keeps && grew) {
             if (!needs_delta(bytes)) {
-                if (!(delta_ == State{})) push(wire::encode_nested(std::exchange(delta_, {})));
+                if (!crdt::is_bottom(delta_)) push(wire::encode_nested(std::exchange(delta_, {})));
                 push({bytes.begin(), bytes.end()});
             } else {
                 crdt::merge(delta_, delta);
@@ -51,7 +51,7 @@ public:
     template <class F>
     void for_each(F f) const {
         for (const auto& each : encoded_) f(each);
-        if (!(delta_ == State{})) f(wire::encode_nested(delta_));
+        if (!crdt::is_bottom(delta_)) f(wire::encode_nested(delta_));
     }
     void clear() {
         encoded_.clear();

@@ -94,7 +94,7 @@ private:
             const State cancelled = detail::cancellations(open_);
             from.for_each_part(crdt::difference(open_, cancelled), limits_.datagram,
                                [&](bytes_view part) { push({part.begin(), part.end()}); });
-            if (!(cancelled == State{})) push({});
+            if (!crdt::is_bottom(cancelled)) push({});
         }
         forget_open();
     }

@@ -57,7 +57,7 @@ public:
     void begin_with(engine_core& core, State stored) {
         local.assign(std::move(stored));
         core.note_stamp(crdt::max_stamp(local.state()));
-        if (!(local.state() == State{})) core.begin_with_state();
+        if (!crdt::is_bottom(local.state())) core.begin_with_state();
     }
 
     /// See indexed_state::update. The core reports the mistakes of an update.
@@ -226,14 +226,14 @@ public:
         if (const auto bytes = local.encode_next_piece(at, entries, room))
             return each(*bytes, false);
         const auto give = [&](State& delta, bool cancels) {
-            if (delta == State{}) return;
+            if (crdt::is_bottom(delta)) return;
             if (const auto bytes = local.encode(delta); bytes.size() <= room)
                 return each(bytes, cancels);
             local.for_each_part(delta, room, [&](bytes_view part) { each(part, cancels); });
         };
         State piece = crdt::detail::next_piece(local.state(), at, entries);
         State cancelled = detail::cancellations(piece);
-        if (!(cancelled == State{})) piece = crdt::difference(piece, cancelled);
+        if (!crdt::is_bottom(cancelled)) piece = crdt::difference(piece, cancelled);
         give(piece, false);
         give(cancelled, true);
     }
@@ -272,7 +272,7 @@ public:
         if constexpr (crdt::detail::is_causal<State>()) {
             // Some types are walked for each look-up, so the entries are cut out first.
             const State all = crdt::fragment(local.state(), local.locate(ids).ids(), local.path());
-            if (crdt::context(all) == State{}) return;
+            if (crdt::is_bottom(crdt::context(all))) return;
             for (const crdt::entry_id& id : ids)
                 each(wire::encode_nested(
                     crdt::held(all, local.locate({&id, 1}).ids(), local.path())));
@@ -282,7 +282,7 @@ public:
     asker read_held(bytes_view bytes) const override {
         State asked{};
         if (!decode(bytes, asked)) return asker::malformed;
-        return asked == State{} ? asker::has_nothing : asker::has_some;
+        return crdt::is_bottom(asked) ? asker::has_nothing : asker::has_some;
     }
     std::size_t answer(std::span<const question> all, std::size_t room,
                        state_port::answers each) const override {
@@ -373,12 +373,12 @@ private:
                 if (how.repairs) crdt::merge(timely, part);
                 return;
             }
-            lacks_dots = lacks_dots || !(crdt::context(part) == State{});
+            lacks_dots = lacks_dots || !crdt::is_bottom(crdt::context(part));
             if (is_replica && deferred_.add(part, ms - how.latest_ms))
                 made.deferred_ms = (std::max)(made.deferred_ms, ms);
         });
         if (lacks_dots) timely = crdt::difference(timely, detail::cancellations(timely));
-        if (!(timely == State{})) join(timely, crdt::max_stamp(timely), made);
+        if (!crdt::is_bottom(timely)) join(timely, crdt::max_stamp(timely), made);
     }
 
     // What of a delta this program can take; false if it is malformed.

@@ -34,7 +34,7 @@ public:
     /// `bytes` is at most what the update needs as an item, and at least what it adds to another.
     void add(const source& from, const State& update, std::size_t bytes) {
         is_empty_ = false;
-        if (bytes > limits_.datagram && detail::cancellations(update) == State{}) {
+        if (bytes > limits_.datagram && crdt::is_bottom(detail::cancellations(update))) {
             add_divisible(update, bytes);
         } else if (crdt::max_stamp(update) != 0 && !crdt::removes(update)) {
             stamped_.add(from, update, bytes);

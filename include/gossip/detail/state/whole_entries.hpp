@@ -59,7 +59,7 @@ private:
         }
         const auto located = local.locate(ids);
         State found = crdt::answer(from, located.ids(), held, local.path());
-        if (!(found == State{})) cut(found, asked, work);
+        if (!crdt::is_bottom(found)) cut(found, asked, work);
         return located.looks();
     }
 
@@ -70,7 +70,8 @@ private:
                 return give(part, {});
         const auto give_live = [&](bytes_view part) { give(part, {}); };
         State cancelled = detail::cancellations(found);
-        if (cancelled == State{}) return local.for_each_part(found, limits.datagram, give_live);
+        if (crdt::is_bottom(cancelled))
+            return local.for_each_part(found, limits.datagram, give_live);
         work.spend(wire::encoded_size(cancelled));
         if (asked.size() > 1) {
             const std::size_t parts = 2 + bytes / limits.datagram * 9 / 8;

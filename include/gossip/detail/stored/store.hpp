@@ -89,12 +89,12 @@ public:
     bool merge(const State& other) {
         indexed_state<State>& local = port().local;
         // An unsent update may hide a part of `other`, and may still be discarded.
-        const bool is_empty = local.state() == State{};
+        const bool is_empty = crdt::is_bottom(local.state());
         const std::vector<std::byte> bytes =
             is_empty || !outbox().empty() ? wire::encode(other)
                                           : wire::encode(crdt::difference(other, local.state()));
         State stored = read_back(bytes);
-        if (stored == State{}) return false;
+        if (crdt::is_bottom(stored)) return false;
         store_merged(bytes);
         if (!is_empty) {
             crdt::report found;
@@ -182,7 +182,7 @@ private:
         return token.value_or(0);
     }
     void store_update(const State& delta, std::uint64_t token) {
-        if (delta == State{}) {
+        if (crdt::is_bottom(delta)) {
             if (token != 0) log_.append({.what = kind::token, .token = token});
             return;
         }

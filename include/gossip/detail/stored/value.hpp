@@ -39,7 +39,7 @@ struct stored_value {
     }
 
     void merge(stored_value&& other) {
-        if (state == State{})
+        if (crdt::is_bottom(state))
             state = std::move(other.state);
         else
             crdt::merge(state, other.state);

@@ -8,7 +8,7 @@ namespace joinery::gossip::detail {
 
 template <class S>
 bool is_unwritten(const S& value) {
-    return value == crdt::detail::bottom_of<S>();
+    return crdt::equal(value, crdt::detail::bottom_of<S>());
 }
 
 /// into = crdt::difference(value, known). The struct may have initialised a field of `into`.

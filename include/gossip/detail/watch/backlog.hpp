@@ -43,7 +43,7 @@ public:
         if (delta == nullptr) has_gap_ = true;
         if (has_gap_) return;
         try {
-            if (field_of(*delta) == bottom_) return;
+            if (crdt::equal(field_of(*delta), bottom_)) return;
             wire::put(deltas_, field_of(*delta));
             if (deltas_.size() > room_) drop();
         } catch (...) { // out of memory

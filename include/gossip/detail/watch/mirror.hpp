@@ -75,7 +75,7 @@ private:
         next.after = value_under(field_, next.key);
         const change made = std::move(next);
         if (--undelivered_ == 0) changes_.clear();
-        if (!(made.before == made.after) || differs_in_bytes(made)) callback_(made);
+        if (!crdt::equal(made.before, made.after) || differs_in_bytes(made)) callback_(made);
     }
     /// The == of a last-writer-wins value may ignore a part that a later write has replaced.
     static bool differs_in_bytes(const change& made) {

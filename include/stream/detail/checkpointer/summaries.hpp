@@ -129,7 +129,7 @@ private:
     }
     static summary_bytes encoded([[maybe_unused]] const Summary& value) {
         if constexpr (!is_unused)
-            if (!(value == Summary{})) return wire::encode(value);
+            if (!crdt::is_bottom(value)) return wire::encode(value);
         return {};
     }
     static Summary value_of(const summary_bytes& stored) {

@@ -29,7 +29,8 @@ public:
     crdt::gauge footprint() const { return {grown_}; }
     template <class L>
     bool explains(const crdt::gauge& earlier, const change_count& count, const L& delta) const {
-        return grown_ - earlier[0] <= count.carried_ || (count.carried_ == 0 && !(delta == L{}));
+        return grown_ - earlier[0] <= count.carried_ ||
+               (count.carried_ == 0 && !crdt::is_bottom(delta));
     }
 
     friend bool operator==(const change_count&, const change_count&) { return true; }

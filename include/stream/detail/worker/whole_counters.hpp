@@ -39,7 +39,7 @@ inline constexpr bool is_map_of_counters<crdt::g_map<K, L>> = is_counters<L>;
 template <class Counter = crdt::pn_counter, class L>
 void make_counters_whole(L& delta, const L& state) {
     if constexpr (std::same_as<L, Counter>) {
-        if (delta != L{}) delta = state;
+        if (!crdt::is_bottom(delta)) delta = state;
     } else if constexpr (wire::reflected<L>) {
         wire::for_each_field<L>([&]<class Field>(Field) {
             make_counters_whole<Counter>(Field::get(delta), Field::get(state));

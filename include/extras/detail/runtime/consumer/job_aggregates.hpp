@@ -38,9 +38,7 @@ namespace joinery::extras::detail {
 /// Source     docs/internals/checkpointer.md
 template <class Totals>
 class job_aggregates final : public aggregates_port {
-    static_assert(crdt::join_semilattice<Totals>,
-                  "the totals of a consumer are a CRDT, or a struct of CRDTs with "
-                  "BOOST_HANA_DEFINE_STRUCT and operator==");
+    static_assert(crdt::join_semilattice<crdt::checked_lattice<Totals>>);
     using tables = aggregate_tables<Totals>;
 
 public:
@@ -111,7 +109,7 @@ public:
         tables_.forget_changes();
         budget_ = budget;
         run_ = {.watermark = from.last_watermark.value_or(start_of_time),
-                .may_publish = !(received == summary{})};
+                .may_publish = !crdt::is_bottom(received)};
         groups_.clear();
         for (const std::uint32_t group : groups) {
             if (is_new(group, from))

@@ -3,8 +3,8 @@
 #include <gossip/engine.hpp>
 
 struct page {
+    int rank;
     joinery::crdt::g_counter visits;
-    friend bool operator==(const page&, const page&) = default;
 };
 
 int main() { joinery::gossip::engine<page> node({}, 1); }

@@ -1,0 +1,12 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <crdt/g_counter.hpp>
+#include <wire.hpp>
+
+struct visit {
+    joinery::crdt::g_counter seen;
+    int rank = 0;
+};
+static_assert(joinery::wire::schema_hash<visit> != 0);
+void save(auto& archive, const visit& value) { archive(value.rank, value.seen); }
+
+int main() { return static_cast<int>(joinery::wire::encode(visit{}).size()); }
