@@ -1,20 +1,25 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-// Optional: nothing else includes this. It lets a stream print what a state holds: a set as
-// {"eggs", "milk"}, a map as {"web": 80}, a counter as 7, a struct as {visits: 7, tags: {"news"}}.
+// Optional: nothing else includes this. It lets a stream and std::format print what a state holds:
+// a set as {"eggs", "milk"}, a map as {"web": 80}, a counter as 7, and a struct as
+// {visits: 7, tags: {"news"}}.
 
 #include "../containers/hex.hpp"
 #include "../wire/codec.hpp"
 #include "../wire/text.hpp"
+#include "detail/counter/wide.hpp"
 #include "detail/json/show.hpp"
 #include "entries.hpp"
 #include "lattice.hpp"
 
 #include <array>
 #include <charconv>
+#include <concepts>
 #include <cstddef>
+#include <format>
 #include <ostream>
+#include <ranges>
 #include <span>
 #include <string>
 #include <string_view>
@@ -106,6 +111,15 @@ concept printed_native = std::is_class_v<T> && !wire::reflected<T> &&
 template <class T>
 concept printed_struct = std::is_class_v<T> && wire::reflected<T> && join_semilattice<T>;
 
+/// An id, a dot, or the sum of a counter on a platform without 128-bit integers.
+template <class T>
+concept printed_word = std::same_as<T, replica_id> || std::same_as<T, dot> ||
+                       std::same_as<T, wide<false>> || std::same_as<T, wide<true>>;
+
+template <class T>
+concept formatted = std::same_as<T, std::remove_cvref_t<T>> &&
+                    (printed_native<T> || printed_struct<T> || printed_word<T>);
+
 } // namespace detail
 
 /// What a stream prints of a state, or of any value that a state can hold.
@@ -135,3 +149,17 @@ std::basic_ostream<char, Traits>& operator<<(std::basic_ostream<char, Traits>& o
                                              const T& value) {
     return out << joinery::crdt::printed(value).c_str();
 }
+
+/// The same text for std::format and std::print. It takes the options of a string, such as `{:>8}`.
+template <joinery::crdt::detail::formatted T>
+struct std::formatter<T, char> : std::formatter<std::string_view, char> {
+    auto format(const T& value, auto& context) const {
+        return std::formatter<std::string_view, char>::format(joinery::crdt::printed(value),
+                                                              context);
+    }
+};
+
+/// Sets, maps and lists are ranges too, for which the standard library has a formatter of its own.
+template <joinery::crdt::detail::formatted T>
+    requires std::ranges::input_range<T>
+inline constexpr std::range_format std::format_kind<T> = std::range_format::disabled;

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <cstdint>
+#include <format>
 #include <sstream>
 #include <string>
 #include <unordered_map>
@@ -19,8 +20,8 @@ namespace {
 const crdt::replica_id a{0xab}, b{2};
 
 struct page {
-    BOOST_HANA_DEFINE_STRUCT(page, (crdt::g_counter, visits), (crdt::or_set<std::string>, tags));
-    bool operator==(const page&) const = default;
+    crdt::g_counter visits;
+    crdt::or_set<std::string> tags;
 };
 enum class color : std::uint8_t { red, green };
 struct price {
@@ -32,6 +33,7 @@ template <class T>
 std::string streamed(const T& value) {
     std::ostringstream out;
     out << value;
+    CHECK(std::format("{}", value) == out.str());
     return out.str();
 }
 
@@ -45,6 +47,12 @@ TEST_CASE("the value of a counter can be printed") {
     std::ostringstream out;
     out << up.value() << ' ' << both.value() << ' ' << 1 << 'c' << "s";
     CHECK(out.str() == "7 -5 1cs");
+}
+
+TEST_CASE("std::format prints the value of a counter, and pads a state like a string") {
+    crdt::pn_counter counter;
+    counter.decrement(a, 5);
+    CHECK(std::format("{} [{:>4}]", counter.value(), counter) == "-5 [  -5]");
 }
 
 TEST_CASE("ids and dots can be printed, and be keys of a hash table") {
