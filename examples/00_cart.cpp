@@ -3,7 +3,6 @@
 // other.
 #include <joinery/crdt/g_counter.hpp>
 #include <joinery/crdt/or_set.hpp>
-#include <joinery/crdt/struct.hpp>
 #include <joinery/wire.hpp>
 
 #include <iostream>
@@ -11,8 +10,8 @@
 using namespace joinery;
 
 struct cart { // a struct of CRDTs is a CRDT
-    BOOST_HANA_DEFINE_STRUCT(cart, (crdt::or_set<std::string>, items), (crdt::g_counter, visits));
-    bool operator==(const cart&) const = default;
+    crdt::or_set<std::string> items;
+    crdt::g_counter visits;
 };
 
 int main() {

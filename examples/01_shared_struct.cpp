@@ -11,9 +11,9 @@ namespace crdt = joinery::crdt;
 namespace gossip = joinery::gossip;
 
 struct cart {
-    BOOST_HANA_DEFINE_STRUCT(cart, (crdt::or_set<std::string>, items), (crdt::pn_counter, total));
+    crdt::or_set<std::string> items;
+    crdt::pn_counter total;
     static constexpr std::string_view schema_name = "cart";
-    bool operator==(const cart&) const = default;
 };
 
 int main(int argc, char** argv) {

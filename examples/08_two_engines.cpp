@@ -19,9 +19,9 @@ using namespace joinery;
 using namespace std::chrono_literals;
 
 struct cart {
-    BOOST_HANA_DEFINE_STRUCT(cart, (crdt::or_set<std::string>, items), (crdt::g_counter, visits));
+    crdt::or_set<std::string> items;
+    crdt::g_counter visits;
     static constexpr std::string_view schema_name = "cart";
-    bool operator==(const cart&) const = default;
 };
 
 void print(const std::string& label, const cart& value) {
@@ -43,7 +43,7 @@ bool merge_by_hand() {
     crdt::merge(a, b);
     crdt::merge(b, wire::decode<cart>(wire::encode(a))); // the same through bytes
     print("merged", b);
-    return a == b && a.visits.value() == 7;
+    return crdt::equal(a, b) && a.visits.value() == 7;
 }
 
 struct datagram {
@@ -107,7 +107,7 @@ bool merge_by_gossip() {
 
     nodes.is_partitioned = false;
     nodes.run("healed", 30s);
-    return anna.state() == bert.state() && anna.state().visits.value() == 3;
+    return crdt::equal(anna.state(), bert.state()) && anna.state().visits.value() == 3;
 }
 
 int main() { return merge_by_hand() && merge_by_gossip() ? 0 : 1; }

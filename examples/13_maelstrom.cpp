@@ -34,10 +34,9 @@ using json = rapidjson::Value;
 
 // What all nodes share. Each workload uses one field, or none.
 struct contents {
-    BOOST_HANA_DEFINE_STRUCT(contents, (crdt::g_set<std::string>, elements), // as JSON
-                             (crdt::pn_counter, total));
+    crdt::g_set<std::string> elements; // as JSON
+    crdt::pn_counter total;
     static constexpr std::string_view schema_name = "contents";
-    bool operator==(const contents&) const = default;
 };
 
 std::string text(const json& value) {

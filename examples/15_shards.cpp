@@ -9,9 +9,9 @@
 using namespace joinery;
 
 struct cart {
-    BOOST_HANA_DEFINE_STRUCT(cart, (crdt::or_set<std::string>, items), (crdt::pn_counter, cents));
+    crdt::or_set<std::string> items;
+    crdt::pn_counter cents;
     static constexpr std::string_view schema_name = "cart";
-    bool operator==(const cart&) const = default;
 };
 
 struct add { // a command: it travels to one replica and runs there

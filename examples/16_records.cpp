@@ -12,9 +12,9 @@
 using namespace joinery;
 
 struct cart {
-    BOOST_HANA_DEFINE_STRUCT(cart, (crdt::or_set<std::string>, items), (crdt::g_counter, visits));
+    crdt::or_set<std::string> items;
+    crdt::g_counter visits;
     static constexpr std::string_view schema_name = "cart";
-    bool operator==(const cart&) const = default;
 };
 
 int main(int, char** argv) {

@@ -11,8 +11,7 @@ using namespace joinery;
 using namespace std::chrono_literals;
 
 struct shop { // what the members replicate; a program adds its own fields
-    BOOST_HANA_DEFINE_STRUCT(shop, (extras::cache_invalidations, invalidations));
-    bool operator==(const shop&) const = default;
+    extras::cache_invalidations invalidations;
 };
 
 int main(int argc, char** argv) { // 17_cache.sh runs two of them

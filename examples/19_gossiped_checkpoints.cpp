@@ -33,8 +33,8 @@ std::uint64_t read_record(std::uint64_t offset) { return offset + 1; }
 
 // What the workers gossip, and what each keeps on its disk.
 struct job {
-    BOOST_HANA_DEFINE_STRUCT(job, (stream::checkpoint, checkpoint), (snapshot_set, snapshots));
-    bool operator==(const job&) const = default;
+    stream::checkpoint checkpoint;
+    snapshot_set snapshots;
 };
 
 // Verifies and decodes all snapshots of a certificate. Returns nothing while one is missing, since

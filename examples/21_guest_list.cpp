@@ -16,9 +16,8 @@ using namespace joinery;
 using namespace std::chrono_literals;
 
 struct party {
-    BOOST_HANA_DEFINE_STRUCT(party, (crdt::or_set<std::string>, guests));
+    crdt::or_set<std::string> guests;
     static constexpr std::string_view schema_name = "party";
-    bool operator==(const party&) const = default;
 };
 
 std::string guest_list(const party& state) {

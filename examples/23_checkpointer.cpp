@@ -23,8 +23,8 @@ namespace stream = joinery::stream;
 using namespace std::chrono_literals;
 
 struct totals {
-    BOOST_HANA_DEFINE_STRUCT(totals, (crdt::g_counter, records), (crdt::g_counter, sum));
-    bool operator==(const totals&) const = default;
+    crdt::g_counter records;
+    crdt::g_counter sum;
 };
 using checkpointer = extras::shared_checkpointer<totals>;
 

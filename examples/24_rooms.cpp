@@ -18,9 +18,8 @@ using namespace joinery;
 using seat = std::pair<std::string, std::string>; // a room and a name
 
 struct chat {
-    BOOST_HANA_DEFINE_STRUCT(chat, (gossip::presence<seat, std::string>, online)); // to a status
+    gossip::presence<seat, std::string> online; // to a status
     static constexpr std::string_view schema_name = "chat";
-    bool operator==(const chat&) const = default;
 };
 
 // append() and textContent make text, whatever markup a name has.

@@ -17,15 +17,13 @@ namespace crdt = joinery::crdt;
 namespace gossip = joinery::gossip;
 
 struct card {
-    BOOST_HANA_DEFINE_STRUCT(card, (crdt::text, title));
-    bool operator==(const card&) const = default;
+    crdt::text title;
 };
 
 // Columns are the nodes at the top of the tree, and cards are their children.
 struct board {
-    BOOST_HANA_DEFINE_STRUCT(board, (crdt::ordered_tree<std::string>, nodes),
-                             (crdt::row_map<std::string, card>, cards));
-    bool operator==(const board&) const = default;
+    crdt::ordered_tree<std::string> nodes;
+    crdt::row_map<std::string, card> cards;
 };
 
 using document = gossip::stored_document<board>;

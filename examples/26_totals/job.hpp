@@ -17,10 +17,9 @@ struct minute_row {
 };
 
 struct totals {
-    using top_pages = crdt::sized_top<3, 1024>;
-    BOOST_HANA_DEFINE_STRUCT(totals, (crdt::g_counter, clicks),
-                             (crdt::hyperloglog<std::string>, users), (top_pages, pages));
-    bool operator==(const totals&) const = default;
+    crdt::g_counter clicks;
+    crdt::hyperloglog<std::string> users;
+    crdt::sized_top<3, 1024> pages;
 };
 
 // Counts clicks by user, and emits each minute's totals over all partitions.

@@ -22,8 +22,9 @@ using joinery::crdt::g_counter;
 
 /// Each key group has one, and each commit brings the exact merge of all.
 struct summary {
-    BOOST_HANA_DEFINE_STRUCT(summary, (g_counter, words), (g_counter, distinct), (g_counter, rows));
-    bool operator==(const summary&) const = default;
+    g_counter words;
+    g_counter distinct;
+    g_counter rows;
 };
 using checkpointer = joinery::extras::shared_checkpointer<summary>;
 

@@ -32,11 +32,11 @@ using request_map = crdt::expiring_map<std::string, std::uint64_t, window_ms>;
 using flag_map = crdt::lww_map<std::string, bool>;
 
 struct state {
-    BOOST_HANA_DEFINE_STRUCT(state, (session_map, sessions), (request_map, requests),
-                             (flag_map, flags),
-                             (joinery::extras::cache_invalidations, invalidations),
-                             (crdt::g_counter, visits));
-    bool operator==(const state&) const = default;
+    session_map sessions;
+    request_map requests;
+    flag_map flags;
+    joinery::extras::cache_invalidations invalidations;
+    crdt::g_counter visits;
 };
 
 inline std::uint64_t now_ms() {

@@ -20,13 +20,11 @@ namespace gossip = joinery::gossip;
 namespace {
 
 struct card {
-    BOOST_HANA_DEFINE_STRUCT(card, (crdt::text, title));
-    bool operator==(const card&) const = default;
+    crdt::text title;
 };
 struct board {
-    BOOST_HANA_DEFINE_STRUCT(board, (crdt::ordered_tree<std::string>, nodes),
-                             (crdt::row_map<std::string, card>, cards));
-    bool operator==(const board&) const = default;
+    crdt::ordered_tree<std::string> nodes;
+    crdt::row_map<std::string, card> cards;
 };
 
 struct surroundings : docs_test::own_folder {

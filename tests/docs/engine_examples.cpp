@@ -16,8 +16,8 @@ namespace crdt = joinery::crdt;
 namespace gossip = joinery::gossip;
 
 struct cart {
-    BOOST_HANA_DEFINE_STRUCT(cart, (crdt::or_set<std::string>, items), (crdt::g_counter, visits));
-    bool operator==(const cart&) const = default;
+    crdt::or_set<std::string> items;
+    crdt::g_counter visits;
 };
 
 constexpr std::uint64_t seed = 1;

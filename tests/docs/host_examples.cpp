@@ -28,8 +28,7 @@ namespace gossip = joinery::gossip;
 namespace {
 
 struct cart {
-    BOOST_HANA_DEFINE_STRUCT(cart, (crdt::or_set<std::string>, items));
-    bool operator==(const cart&) const = default;
+    crdt::or_set<std::string> items;
 };
 
 // Each example has all of this anew, and runs in a folder of its own.

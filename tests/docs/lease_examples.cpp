@@ -113,7 +113,7 @@ struct two_members {
     void count_one_visit() {
         events.clear();
         run_loop = [&](gossip::engine<cart>& anna, const event_handler& on_event) {
-            const bool has_stored_state = anna.state() != cart{};
+            const bool has_stored_state = !crdt::is_bottom(anna.state());
             CHECK(has_stored_state == !disk.file.state.empty());
             run_ten_seconds(anna, on_event);
             anna.update([](cart& visits, crdt::replica_id self) { return visits.increment(self); });

@@ -29,9 +29,8 @@ using namespace joinery;
 using namespace std::chrono_literals;
 
 struct service {
-    BOOST_HANA_DEFINE_STRUCT(service, (crdt::g_counter, hits));
+    crdt::g_counter hits;
     static constexpr std::string_view schema_name = "service";
-    bool operator==(const service&) const = default;
 };
 
 #include "service_examples.inc"

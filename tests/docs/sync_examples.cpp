@@ -26,8 +26,8 @@ namespace wire = joinery::wire;
 using list = crdt::or_set<std::string>;
 using note_map = crdt::or_map<std::string, crdt::mv_register<std::string>>;
 struct notebook {
-    BOOST_HANA_DEFINE_STRUCT(notebook, (note_map, notes), (crdt::or_set<std::string>, tags));
-    bool operator==(const notebook&) const = default;
+    note_map notes;
+    crdt::or_set<std::string> tags;
 };
 
 /// A server with the protected note "rules", and two devices.

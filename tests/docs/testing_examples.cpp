@@ -19,8 +19,7 @@ namespace gossip = joinery::gossip;
 namespace testing = joinery::testing;
 
 struct cart {
-    BOOST_HANA_DEFINE_STRUCT(cart, (crdt::or_set<std::string>, items));
-    bool operator==(const cart&) const = default;
+    crdt::or_set<std::string> items;
 };
 
 struct surroundings {

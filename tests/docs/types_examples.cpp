@@ -24,8 +24,8 @@ using docs_test::two_replicas::meet;
 using surroundings = docs_test::own_folder;
 
 struct page {
-    BOOST_HANA_DEFINE_STRUCT(page, (crdt::g_counter, visits), (crdt::or_set<std::string>, tags));
-    bool operator==(const page&) const = default;
+    crdt::g_counter visits;
+    crdt::or_set<std::string> tags;
 };
 
 #include "types_examples.inc"
@@ -67,7 +67,7 @@ TEST_CASE_FIXTURE(surroundings, "the steps of Fast clocks recover a stored docum
     edit("zoom", now_ms);
     CHECK(sync_device() == gossip::sync_status::done);
     CHECK(server.state().size() == 2);
-    CHECK(server.state() == device.state());
+    CHECK(crdt::equal(server.state(), device.state()));
 }
 
 } // namespace types_examples

@@ -15,8 +15,7 @@ namespace crdt = joinery::crdt;
 namespace gossip = joinery::gossip;
 
 struct service {
-    BOOST_HANA_DEFINE_STRUCT(service, (crdt::lww_map<std::string, std::string>, flags));
-    bool operator==(const service&) const = default;
+    crdt::lww_map<std::string, std::string> flags;
 };
 
 struct surroundings : docs_test::own_folder {

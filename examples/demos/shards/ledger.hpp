@@ -34,14 +34,13 @@ inline trace trace_of(std::uint64_t id, const crdt::g_set<trace>& seen) {
 
 // A space that shows which writes have run on it, how often, and what they saw.
 struct ledger {
-    using counters = crdt::g_map<std::uint64_t, crdt::g_counter>;
-    BOOST_HANA_DEFINE_STRUCT(ledger, (counters, runs), // of each count, by its id
-                             (crdt::g_counter, total), // too low if a replica id is reused
-                             (crdt::g_set<std::uint64_t>, notes), (crdt::g_set<trace>, traces),
-                             (crdt::or_set<std::uint64_t>, items),
-                             (crdt::lww_register<std::uint64_t>, last)); // needs the wall clock
+    crdt::g_map<std::uint64_t, crdt::g_counter> runs; // of each count, by its id
+    crdt::g_counter total;                            // too low if a replica id is reused
+    crdt::g_set<std::uint64_t> notes;
+    crdt::g_set<trace> traces;
+    crdt::or_set<std::uint64_t> items;
+    crdt::lww_register<std::uint64_t> last; // needs the wall clock
     static constexpr std::string_view schema_name = "ledger";
-    bool operator==(const ledger&) const = default;
 };
 
 // A second run of it would show. With the verb add, remove or clear it also edits the items.

@@ -19,10 +19,9 @@ namespace crdt = joinery::crdt;
 struct word_count {
     using batch = std::map<std::string, std::uint64_t>;
     struct totals {
-        BOOST_HANA_DEFINE_STRUCT(totals, (crdt::g_map<std::string, crdt::g_counter>, words),
-                                 (crdt::g_set<std::uint64_t>, ids));
+        crdt::g_map<std::string, crdt::g_counter> words;
+        crdt::g_set<std::uint64_t> ids;
         static constexpr std::string_view schema_name = "word_count";
-        bool operator==(const totals&) const = default;
     };
 
     std::string site; ///< tells the partitions of two clusters of workers apart
