@@ -20,10 +20,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
-#include <span>
-#include <string>
 #include <utility>
-#include <vector>
 
 namespace joinery::crdt {
 

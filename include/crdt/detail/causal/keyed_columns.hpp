@@ -9,7 +9,6 @@
 #include "dot_view.hpp"
 #include "long_keys.hpp"
 
-#include <algorithm>
 #include <cstddef>
 #include <span>
 #include <vector>

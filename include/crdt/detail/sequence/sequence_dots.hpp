@@ -7,7 +7,6 @@
 #include "sequence_path.hpp"
 
 #include <algorithm>
-#include <array>
 #include <bit>
 #include <cstddef>
 #include <cstdint>

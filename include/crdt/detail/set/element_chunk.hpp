@@ -7,13 +7,10 @@
 #include "chunk_column.hpp"
 
 #include <algorithm>
-#include <array>
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
 #include <cstring>
-#include <span>
-#include <string>
 #include <type_traits>
 #include <utility>
 

@@ -4,7 +4,6 @@
 #include "../../../wire/codec.hpp"
 #include "../entries/short_form.hpp"
 
-#include <algorithm>
 #include <concepts>
 #include <cstddef>
 #include <tuple>

@@ -10,12 +10,9 @@
 #include "layout.hpp"
 #include "link.hpp"
 
-#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
-#include <span>
-#include <string>
 #include <string_view>
 #include <vector>
 

@@ -5,7 +5,6 @@
 #include "../../../wire/reader.hpp"
 #include "../own_bytes.hpp"
 
-#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <span>

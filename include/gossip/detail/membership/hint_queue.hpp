@@ -4,7 +4,6 @@
 #include "../../../containers/column.hpp"
 #include "../datagram/member.hpp"
 
-#include <algorithm>
 #include <bit>
 #include <cstddef>
 #include <cstdint>

@@ -5,7 +5,6 @@
 #include "../../../wire/codec.hpp"
 #include "field_indexes.hpp"
 
-#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <span>

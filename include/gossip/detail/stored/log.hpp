@@ -8,7 +8,6 @@
 #include <cstdint>
 #include <exception>
 #include <span>
-#include <string>
 #include <utility>
 #include <vector>
 

@@ -14,7 +14,6 @@
 #include <exception>
 #include <new>
 #include <random>
-#include <span>
 #include <utility>
 #include <vector>
 
