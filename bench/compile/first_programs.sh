@@ -10,13 +10,17 @@ first_programs_with() {
         echo header-only examples/00_cart.cpp # it uses nothing of the library
         echo header-only examples/08_two_engines.cpp
         echo compiled examples/08_two_engines.cpp
+        echo compiled "$scratch/08_extern_state.cpp"
     done | build_all "$1" -O0
     report "$row 00 header-only" "$(median "$1.header-only.00_cart")" s null ""
     report "$row 08 header-only" "$(median "$1.header-only.08_two_engines")" s null ""
     report "$row 08 with the library" "$(median "$1.compiled.08_two_engines")" s null ""
+    report "$row 08 with a file for the state" "$(median "$1.compiled.08_extern_state")" s null ""
 }
 
 first_programs_rows() {
+    sed '0,/^};/s//&\nJOINERY_EXTERN_STATE(engine, cart);/' examples/08_two_engines.cpp \
+        >"$scratch/08_extern_state.cpp"
     first_programs_with g++
     first_programs_with clang++
 }
