@@ -74,6 +74,8 @@ add_library(golden_cases OBJECT
 target_compile_definitions(golden_cases PRIVATE JOINERY_CASES_DIVISOR=100)
 target_link_libraries(golden PRIVATE golden_cases)
 
+test_program(plain_structs crdt/maps/plain_struct_test.cpp)
+
 if(core IN_LIST parts)
   test_program(laws crdt/laws/laws_counters_test.cpp crdt/laws/laws_sets_test.cpp
     crdt/laws/laws_registers_test.cpp)
