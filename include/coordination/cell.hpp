@@ -5,13 +5,10 @@
 #include "../wire/detail/shared/name_of.hpp"
 
 #include <concepts>
-#include <cstddef>
 #include <cstdint>
 #include <stdexcept>
 #include <string>
-#include <tuple>
 #include <type_traits>
-#include <utility>
 
 namespace joinery::coordination {
 
@@ -40,25 +37,13 @@ struct answer {
     std::uint64_t version = 0;
     std::string value = {};
     /// For unavailable and unknown: what the server or its client said, without secrets. It is for
-    /// logs, so equality and structured bindings leave it out.
+    /// logs, so equality leaves it out.
     std::string reason = {};
 
     friend bool operator==(const answer& a, const answer& b) {
         return a.what == b.what && a.version == b.version && a.value == b.value;
     }
 };
-
-/// `auto [what, version, value] = store.read(...)`.
-template <std::size_t I, class Answer>
-    requires std::same_as<std::remove_cvref_t<Answer>, answer>
-constexpr auto&& get(Answer&& of) {
-    if constexpr (I == 0)
-        return std::forward<Answer>(of).what;
-    else if constexpr (I == 1)
-        return std::forward<Answer>(of).version;
-    else
-        return std::forward<Answer>(of).value;
-}
 
 /// Named cells in a system that many processes agree through. Each call ends within `within`.
 ///
@@ -104,10 +89,3 @@ answer call(Store& store, const request& asked, duration within) {
 }
 
 } // namespace joinery::coordination
-
-template <>
-struct std::tuple_size<joinery::coordination::answer> : std::integral_constant<std::size_t, 3> {};
-template <std::size_t I>
-struct std::tuple_element<I, joinery::coordination::answer>
-    : std::tuple_element<I,
-                         std::tuple<joinery::coordination::outcome, std::uint64_t, std::string>> {};

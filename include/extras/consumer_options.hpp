@@ -3,7 +3,6 @@
 
 // What an extras::consumer is given, and what it hands out.
 
-#include "../containers/bindings.hpp"
 #include "../stream/job_rules.hpp"
 #include "../stream/message.hpp"
 #include "../stream/timestamp.hpp"
@@ -17,8 +16,6 @@
 #include <variant>
 
 namespace joinery::extras {
-
-using containers::get;
 
 struct consumer_options {
     /// How far the records of one partition may be out of order.
@@ -108,16 +105,3 @@ struct broadcast_options {
 };
 
 } // namespace joinery::extras
-
-template <>
-struct std::tuple_size<joinery::extras::consumer_options>
-    : joinery::containers::bindings<&joinery::extras::consumer_options::delay,
-                                    &joinery::extras::consumer_options::idle,
-                                    &joinery::extras::consumer_options::ahead,
-                                    &joinery::extras::consumer_options::accept_loss,
-                                    &joinery::extras::consumer_options::rules> {};
-template <>
-struct std::tuple_size<joinery::extras::topic_options>
-    : joinery::containers::bindings<&joinery::extras::topic_options::time_of,
-                                    &joinery::extras::topic_options::group,
-                                    &joinery::extras::topic_options::starts_at_group> {};

@@ -12,8 +12,6 @@
 
 namespace joinery::extras {
 
-using containers::get;
-
 struct records_options {
     std::chrono::milliseconds timeout = storage::default_timeout; ///< of a call, with its retries
     std::size_t remembered_keys = 100'000; ///< beyond that, each new key evicts the ids of one
@@ -240,9 +238,3 @@ private:
 };
 
 } // namespace joinery::extras
-
-template <>
-struct std::tuple_size<joinery::extras::records_options>
-    : joinery::containers::bindings<&joinery::extras::records_options::timeout,
-                                    &joinery::extras::records_options::remembered_keys,
-                                    &joinery::extras::records_options::limits> {};

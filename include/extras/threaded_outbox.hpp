@@ -2,7 +2,6 @@
 #pragma once
 
 #include "../containers/backoff.hpp"
-#include "../containers/bindings.hpp"
 #include "../stream/outbox.hpp"
 #include "detail/connectors/sink/shared_sink.hpp"
 #include "detail/runtime/consumer/sink_threads.hpp"
@@ -198,15 +197,6 @@ private:
     detail::sink_threads<step> threads_;
 };
 
-using containers::get;
-
 } // namespace joinery::extras
-
-template <>
-struct std::tuple_size<joinery::extras::threaded_outbox_options>
-    : joinery::containers::bindings<
-          &joinery::extras::threaded_outbox_options::connections,
-          &joinery::extras::threaded_outbox_options::max_undelivered_bytes,
-          &joinery::extras::threaded_outbox_options::accepts_any_sink> {};
 
 #pragma pop_macro("emit")

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../containers/bindings.hpp"
 #include "../crdt/replica_id.hpp"
 #include "peer.hpp"
 
@@ -11,8 +10,6 @@
 #include <vector>
 
 namespace joinery::gossip {
-
-using containers::get;
 
 /// The two streams of a channel. Each keeps its order, and neither waits for the other.
 enum class lane : std::uint8_t { urgent, bulk };
@@ -55,11 +52,3 @@ struct channel_statistics {
 };
 
 } // namespace joinery::gossip
-
-template <>
-struct std::tuple_size<joinery::gossip::channel_options>
-    : joinery::containers::bindings<&joinery::gossip::channel_options::max_message,
-                                    &joinery::gossip::channel_options::max_waiting,
-                                    &joinery::gossip::channel_options::window,
-                                    &joinery::gossip::channel_options::unreachable_after,
-                                    &joinery::gossip::channel_options::keepalive> {};

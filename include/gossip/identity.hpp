@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../containers/bindings.hpp"
 #include "../wire/mac.hpp"
 #include "config.hpp"
 #include "storage.hpp"
@@ -70,17 +69,4 @@ inline config config_of(const identity& who) {
     return made;
 }
 
-using containers::get;
-
-namespace detail {
-using identity_bindings =
-    containers::bindings<&identity::name, &identity::address, &identity::seeds, &identity::cluster,
-                         &identity::secret, &identity::zone, &identity::expect, &identity::entropy,
-                         &identity::started_ms, &identity::stored, &identity::code,
-                         &identity::overhead>;
-} // namespace detail
-
 } // namespace joinery::gossip
-
-template <>
-struct std::tuple_size<joinery::gossip::identity> : joinery::gossip::detail::identity_bindings {};

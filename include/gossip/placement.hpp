@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../containers/backoff.hpp"
 #include "../wire/hash.hpp"
-#include "peer.hpp"
 
 #include <algorithm>
 #include <bit>
@@ -26,15 +24,6 @@ struct place {
 
     friend bool operator==(const place&, const place&) = default;
 };
-
-/// The live members as places of equal weight, and this one itself.
-inline std::vector<place> places_of(std::span<const peer> members, const place& self) {
-    std::vector<place> all{self};
-    for (const peer& each : members)
-        if (each.live())
-            all.push_back({each.name, each.zone, 1, each.status == member_status::alive});
-    return all;
-}
 
 /// Which of the places keep a key, the same on every machine that has the same places.
 ///
@@ -161,63 +150,6 @@ private:
     std::vector<place> places_;
     std::vector<std::uint64_t> seeds_;
     std::size_t replicas_;
-};
-
-/// A key's replica that has to go from one node to another when the view changes. `from` is a node
-/// that has the key and stays, if there is one, else the one that loses it.
-struct move {
-    std::uint64_t key_hash = 0;
-    std::string from; ///< empty: nobody has it
-    std::string to;
-
-    friend bool operator==(const move&, const move&) = default;
-};
-
-/// The moves of the keys between two views, by key and new owner.
-inline std::vector<move> moves_between(const placement& before, const placement& after,
-                                       std::span<const std::uint64_t> key_hashes) {
-    std::vector<move> all;
-    for (const std::uint64_t key : key_hashes) {
-        const auto old = before.owners(key);
-        const auto now = after.owners(key);
-        const auto has = [](const std::vector<std::string>& in, const std::string& name) {
-            return std::find(in.begin(), in.end(), name) != in.end();
-        };
-        std::string source = old.empty() ? std::string{} : old.front();
-        for (const auto& each : old)
-            if (has(now, each)) {
-                source = each;
-                break;
-            }
-        for (const auto& each : now)
-            if (!has(old, each)) all.push_back({key, source, each});
-    }
-    return all;
-}
-
-/// When a router that has got no answer asks the next one of its preference list.
-///
-/// Value      attempt n goes to list[n mod size]; a whole round through the list doubles the wait.
-struct retry_schedule {
-    duration first = std::chrono::milliseconds(50);
-    duration most = std::chrono::seconds(5);
-    unsigned rounds = 4; ///< times that the list is gone through before giving up
-
-    struct attempt {
-        std::size_t whom = 0; ///< index into the preference list
-        duration wait{0};     ///< before the next one, if there is no answer
-    };
-
-    /// The attempts for a list of this size, in order.
-    std::vector<attempt> attempts(std::size_t size) const {
-        std::vector<attempt> all;
-        containers::backoff delays(first, most);
-        for (unsigned round = 0; round < rounds; ++round) {
-            const duration wait = delays.next();
-            for (std::size_t each = 0; each < size; ++each) all.push_back({each, wait});
-        }
-        return all;
-    }
 };
 
 } // namespace joinery::gossip

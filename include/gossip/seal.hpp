@@ -104,22 +104,10 @@ public:
                             std::uint64_t max_seals = std::uint64_t{1} << 32U)
         : cluster_(hash_of(who.cluster)),
           self_{hash_of(who.name), life_of(who)},
-          is_timed_(true),
           max_senders_(max_senders),
           max_seals_((std::min)(max_seals, std::uint64_t{1} << 32U)),
           start_(second_of(who.started_ms)),
           now_(start_) {}
-
-    /// `epoch` is the incarnation, unless that may be used twice. Its datagrams bear no time: the
-    /// others never forget this sender, and open its datagrams again after a restart.
-    JOINERY_DEPRECATED("give it the identity")
-    sealed_channel(std::string_view cluster, std::string_view name, std::uint64_t epoch,
-                   std::size_t max_senders = 1024,
-                   std::uint64_t max_seals = std::uint64_t{1} << 32U)
-        : cluster_(hash_of(cluster)),
-          self_{hash_of(name), epoch},
-          max_senders_(max_senders),
-          max_seals_((std::min)(max_seals, std::uint64_t{1} << 32U)) {}
 
     /// The wall clock in milliseconds.
     void observe_wall(std::uint64_t ms) {
@@ -148,7 +136,7 @@ public:
     /// Throws rekey_required. Precondition: there is a key.
     std::vector<std::byte> seal(bytes_view datagram) {
         if (seals_ == max_seals_) throw rekey_required();
-        const header head{is_timed_, *used_, self_, count_ + 1, now_};
+        const header head{true, *used_, self_, count_ + 1, now_};
         wire::writer w;
         head.write(w);
         auto out = w.take();
@@ -179,7 +167,7 @@ public:
 private:
     /// The first bytes of a sealed datagram, which are not secret.
     struct header {
-        bool is_timed = false;
+        bool is_timed = false; ///< false in version 1, which is only read
         std::uint32_t key = 0;
         seal_sender from;
         std::uint64_t count = 0;  ///< timed: its last 32 bits
@@ -189,11 +177,10 @@ private:
         void write(wire::writer& w) const {
             w.u8('J');
             w.u8('S');
-            w.u8(is_timed ? 2 : 1);
+            w.u8(2);
             w.fixed32(key);
             w.fixed64(from.name);
             w.fixed64(from.life);
-            if (!is_timed) return w.fixed64(count);
             w.fixed32(static_cast<std::uint32_t>(count));
             w.fixed32(second);
         }
@@ -317,7 +304,6 @@ private:
 
     std::uint64_t cluster_;
     seal_sender self_;
-    bool is_timed_ = false;
     std::size_t max_senders_;
     std::uint64_t max_seals_;
     std::uint32_t start_ = 0; ///< in seconds, as all times here

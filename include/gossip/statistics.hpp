@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../containers/bindings.hpp"
 #include "peer.hpp"
 
 #include <array>
@@ -51,7 +50,6 @@ struct replica_statistics {
     count stamps_ahead = 0; ///< 1 while the state has a stamp more than max_ahead_ms ahead
     id_statistics ids = {};
 };
-using containers::get;
 
 /// What an engine has done since it was made. Everything that is dropped or refused is counted.
 struct statistics {
@@ -126,40 +124,4 @@ struct lag {
     duration round_trip{0};
 };
 
-namespace detail {
-template <class S>
-using statistics_bindings = containers::bindings<
-    &S::datagrams_out, &S::datagrams_in, &S::bytes_out, &S::bytes_in, &S::bytes_out_by_kind,
-    &S::bytes_in_by_kind, &S::updates, &S::bottom_deltas, &S::items_made, &S::pushes, &S::pulls,
-    &S::pull_retries, &S::pulls_given_up, &S::items_relayed, &S::items_received,
-    &S::items_duplicate, &S::merges_grew, &S::merges_redundant, &S::repair_sessions,
-    &S::session_frames, &S::differences, &S::asks, &S::answers, &S::sessions_given_up,
-    &S::sessions_yielded, &S::entries_repaired, &S::context_pieces_sent, &S::context_pieces_joined,
-    &S::context_pieces_refused, &S::blobs_offered, &S::blobs_received, &S::blobs_verified,
-    &S::blobs_failed, &S::blob_pieces_sent, &S::blob_retries, &S::blobs_given_up,
-    &S::refused_foreign, &S::refused_malformed, &S::refused_oversized, &S::refused_own,
-    &S::refused_clock, &S::refused_peers, &S::refused_old_secret, &S::refused_unsupported,
-    &S::refused_stale, &S::dropped_unproven, &S::dropped_outgoing, &S::deferred_bulk, &S::slowdowns,
-    &S::superseded_bulk, &S::dropped_relay_items, &S::dropped_events, &S::items_too_large,
-    &S::skipped_fields, &S::index_rebuilds, &S::out_of_memory, &S::membership, &S::members_alive,
-    &S::members_suspect, &S::members_dead, &S::members_left, &S::health, &S::relay_bytes,
-    &S::relay_bytes_max, &S::outgoing, &S::outgoing_max, &S::pulls_waiting, &S::pulls_waiting_max,
-    &S::entries, &S::replica>;
-} // namespace detail
-
 } // namespace joinery::gossip
-
-template <>
-struct std::tuple_size<joinery::gossip::statistics>
-    : joinery::gossip::detail::statistics_bindings<joinery::gossip::statistics> {};
-
-template <>
-struct std::tuple_size<joinery::gossip::replica_statistics>
-    : joinery::containers::bindings<&joinery::gossip::replica_statistics::snapshots,
-                                    &joinery::gossip::replica_statistics::store_failures,
-                                    &joinery::gossip::replica_statistics::caught_up,
-                                    &joinery::gossip::replica_statistics::store_failing,
-                                    &joinery::gossip::replica_statistics::majority_overdue,
-                                    &joinery::gossip::replica_statistics::unstored_entries,
-                                    &joinery::gossip::replica_statistics::log_bytes,
-                                    &joinery::gossip::replica_statistics::snapshot_bytes> {};

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../containers/bindings.hpp"
 #include "../gossip/peer.hpp"
 #include "results.hpp"
 
@@ -50,11 +49,3 @@ struct read_options {
 };
 
 } // namespace joinery::shards
-
-template <>
-struct std::tuple_size<joinery::shards::options>
-    : joinery::containers::bindings<
-          &joinery::shards::options::replicas, &joinery::shards::options::shards,
-          &joinery::shards::options::weight, &joinery::shards::options::replace_after,
-          &joinery::shards::options::scrub_every, &joinery::shards::options::max_calls,
-          &joinery::shards::options::max_shard, &joinery::shards::options::least_log> {};

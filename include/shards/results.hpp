@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../containers/bindings.hpp"
 #include "../wire/detail/shared/name_of.hpp"
 #include "token.hpp"
 
@@ -67,7 +66,7 @@ struct read_result {
     shards::grade grade = shards::grade::partial;
     std::optional<Value> value = {}; ///< there if done; a space that was never written is empty
     std::string error = {};
-    shards::token token = {}; ///< of all that it saw; structured bindings leave it out
+    shards::token token = {}; ///< of all that it saw
 };
 
 /// Which shards a scatter has counted. Each counts in at most one answer; the lists are sorted.
@@ -88,11 +87,3 @@ struct scatter_result : coverage {
 };
 
 } // namespace joinery::shards
-
-template <class Value>
-struct std::tuple_size<joinery::shards::read_result<Value>>
-    : joinery::containers::bindings<&joinery::shards::read_result<Value>::outcome,
-                                    &joinery::shards::read_result<Value>::reason,
-                                    &joinery::shards::read_result<Value>::grade,
-                                    &joinery::shards::read_result<Value>::value,
-                                    &joinery::shards::read_result<Value>::error> {};

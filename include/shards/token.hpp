@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../containers/bindings.hpp"
 #include "../crdt/dot.hpp"
 #include "../crdt/replica_id.hpp"
 
@@ -11,8 +10,6 @@
 #include <string_view>
 
 namespace joinery::shards {
-
-using containers::get;
 
 /// Stands for all that a call has seen of its space, or written to it. A call with `.after = token`
 /// is served only by a copy that has all of that. It is valid through any member, and wire::encode
@@ -24,7 +21,7 @@ struct token {
     std::uint32_t shard = 0;
     crdt::replica_id writer = {};
     std::uint64_t number = 0;
-    /// A write's token is that one dot. A read's can have more, which bindings leave out.
+    /// A write's token is that one dot. A read's can have more.
     std::uint8_t more_count = 0;
     std::array<crdt::dot, max_dots - 1> more = {};
 
@@ -47,8 +44,3 @@ struct token {
 };
 
 } // namespace joinery::shards
-
-template <>
-struct std::tuple_size<joinery::shards::token>
-    : joinery::containers::bindings<&joinery::shards::token::shard, &joinery::shards::token::writer,
-                                    &joinery::shards::token::number> {};

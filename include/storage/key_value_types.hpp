@@ -3,7 +3,6 @@
 
 // The arguments and results of storage::key_value.
 
-#include "../containers/bindings.hpp"
 #include "../wire/detail/shared/name_of.hpp"
 
 #include <chrono>
@@ -17,7 +16,6 @@
 
 namespace joinery::storage {
 
-using containers::get;
 using wire::name_of;
 
 enum class outcome : std::uint8_t {
@@ -125,10 +123,3 @@ struct capabilities {
 };
 
 } // namespace joinery::storage
-
-template <>
-struct std::tuple_size<joinery::storage::write>
-    : joinery::containers::bindings<&joinery::storage::write::key, &joinery::storage::write::value,
-                                    &joinery::storage::write::expect, &joinery::storage::write::ttl,
-                                    &joinery::storage::write::fence,
-                                    &joinery::storage::write::action> {};

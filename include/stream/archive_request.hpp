@@ -55,7 +55,3 @@ void serve_archive(auto& worker) {
 }
 
 } // namespace joinery::stream
-
-#ifndef JOINERY_COMPILED
-#include "progress.hpp" // programs may rely on getting it from here
-#endif

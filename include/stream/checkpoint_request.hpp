@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../containers/bindings.hpp"
 #include "../storage/key_value.hpp"
 
 #include <chrono>
@@ -75,7 +74,7 @@ struct checkpoint_request {
     }
 
 private:
-    void read(storage::key_value& store) { // a member named get would hide that of the bindings
+    void read(storage::key_value& store) {
         storage::get_result found = store.get(key, {timeout});
         result = found;
         value = std::move(found.value);
@@ -128,17 +127,4 @@ private:
     }
 };
 
-using containers::get;
-
-namespace detail {
-template <class T>
-using checkpoint_request_bindings =
-    containers::bindings<&T::what, &T::lane, &T::key, &T::value, &T::expect, &T::keys, &T::cursor,
-                         &T::timeout, &T::generation, &T::result, &T::version, &T::is_corrupt>;
-} // namespace detail
-
 } // namespace joinery::stream
-
-template <>
-struct std::tuple_size<joinery::stream::checkpoint_request>
-    : joinery::stream::detail::checkpoint_request_bindings<joinery::stream::checkpoint_request> {};

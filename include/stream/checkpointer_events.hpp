@@ -3,8 +3,6 @@
 
 // What a checkpointer and its processor tell each other. stream::checkpointer has short names.
 
-#include "../containers/bindings.hpp"
-
 #include <cstddef>
 #include <cstdint>
 #include <map>
@@ -169,33 +167,4 @@ using checkpoint_event =
     std::variant<checkpoint_restore<Summary>, checkpoint_begin, checkpoint_committed<Summary>,
                  checkpoint_standby, checkpoint_finished<Summary>, checkpoint_stopped>;
 
-using containers::get;
-
-namespace detail {
-template <class T>
-using checkpoint_restore_bindings =
-    containers::bindings<&T::generation, &T::epoch, &T::members, &T::self, &T::owners,
-                         &T::input_owners, &T::groups, &T::inputs, &T::summaries, &T::watermark,
-                         &T::summary>;
-template <class T>
-using checkpoint_snapshot_bindings =
-    containers::bindings<&T::groups, &T::inputs, &T::summaries, &T::watermark>;
-template <class T>
-using checkpoint_stopped_bindings = containers::bindings<&T::error>;
-} // namespace detail
-
 } // namespace joinery::stream
-
-template <class Summary>
-struct std::tuple_size<joinery::stream::checkpoint_restore<Summary>>
-    : joinery::stream::detail::checkpoint_restore_bindings<
-          joinery::stream::checkpoint_restore<Summary>> {};
-
-template <class Summary>
-struct std::tuple_size<joinery::stream::checkpoint_snapshot<Summary>>
-    : joinery::stream::detail::checkpoint_snapshot_bindings<
-          joinery::stream::checkpoint_snapshot<Summary>> {};
-
-template <>
-struct std::tuple_size<joinery::stream::checkpoint_stopped>
-    : joinery::stream::detail::checkpoint_stopped_bindings<joinery::stream::checkpoint_stopped> {};

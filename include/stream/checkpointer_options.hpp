@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../containers/bindings.hpp"
 #include "../gossip/peer.hpp"
 
 #include <chrono>
@@ -74,19 +73,4 @@ inline gossip::duration epoch_timeout_of(const checkpointer_options& options) {
 
 } // namespace detail
 
-using containers::get;
-
-namespace detail {
-template <class T>
-using checkpointer_options_bindings =
-    containers::bindings<&T::job, &T::key_groups, &T::inputs, &T::metadata, &T::interval,
-                         &T::min_members, &T::keep, &T::epoch_timeout, &T::head_timeout,
-                         &T::join_delay, &T::roll_call, &T::object_bytes>;
-} // namespace detail
-
 } // namespace joinery::stream
-
-template <>
-struct std::tuple_size<joinery::stream::checkpointer_options>
-    : joinery::stream::detail::checkpointer_options_bindings<
-          joinery::stream::checkpointer_options> {};

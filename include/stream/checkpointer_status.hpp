@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../containers/bindings.hpp"
 #include "../gossip/peer.hpp"
 #include "../wire/detail/shared/name_of.hpp"
 
@@ -86,21 +85,4 @@ struct checkpointer_log_entry {
     std::string message; ///< for people
 };
 
-using containers::get;
-
-namespace detail {
-template <class T>
-using checkpointer_status_bindings =
-    containers::bindings<&T::job, &T::phase, &T::generation, &T::cause, &T::members, &T::key_groups,
-                         &T::own_groups, &T::epoch, &T::open_epoch, &T::waiting_for, &T::epochs,
-                         &T::savepoints, &T::since_commit, &T::interval, &T::timeout, &T::delay,
-                         &T::problems, &T::requests, &T::failed_requests, &T::bytes_written,
-                         &T::bytes_read>;
-} // namespace detail
-
 } // namespace joinery::stream
-
-template <>
-struct std::tuple_size<joinery::stream::checkpointer_status>
-    : joinery::stream::detail::checkpointer_status_bindings<joinery::stream::checkpointer_status> {
-};

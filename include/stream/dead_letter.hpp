@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../containers/bindings.hpp"
 #include "timestamp.hpp"
 
 #include <cstddef>
@@ -13,8 +12,6 @@
 #include <vector>
 
 namespace joinery::stream {
-
-using containers::get;
 
 enum class dead_reason : std::uint8_t {
     bad,    ///< the source could not read the record, or the job threw
@@ -60,10 +57,3 @@ inline bool has_details(const dead_letter& letter) {
 } // namespace detail
 
 } // namespace joinery::stream
-
-template <>
-struct std::tuple_size<joinery::stream::dead_letter>
-    : joinery::containers::bindings<
-          &joinery::stream::dead_letter::reason, &joinery::stream::dead_letter::partition,
-          &joinery::stream::dead_letter::offset, &joinery::stream::dead_letter::place,
-          &joinery::stream::dead_letter::detail, &joinery::stream::dead_letter::bytes> {};

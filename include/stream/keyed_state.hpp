@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../containers/bindings.hpp"
 #include "checkpointer_events.hpp"
 #include "detail/keyed/block_store.hpp"
 #include "detail/keyed/committed_reads.hpp"
@@ -40,8 +39,6 @@ struct keyed_state_options {
     /// throws if it cannot read one. Otherwise only the use of such an entry throws.
     bool checks_newer_values = false;
 };
-
-using containers::get;
 
 /// Typed tables for a checkpointer with has_journals. A checkpoint costs what has changed, and a
 /// restore loads only the key groups that this worker does not have. It outlives generations.
@@ -213,7 +210,3 @@ struct detail::keyed::access {
 };
 
 } // namespace joinery::stream
-
-template <>
-struct std::tuple_size<joinery::stream::keyed_state_options>
-    : joinery::containers::bindings<&joinery::stream::keyed_state_options::max_pending_bytes> {};

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../containers/bindings.hpp"
 #include "job_rules.hpp"
 #include "message.hpp"
 #include "source.hpp"
@@ -13,8 +12,6 @@
 #include <string>
 
 namespace joinery::stream {
-
-using containers::get;
 
 /// A source cannot hand out again what it has handed out before. The partition stops.
 class input_changed : public source_failure {
@@ -102,9 +99,3 @@ std::optional<message> poll_message(Source& from, std::uint32_t p) {
 }
 
 } // namespace joinery::stream
-
-template <>
-struct std::tuple_size<joinery::stream::resume_point>
-    : joinery::containers::bindings<&joinery::stream::resume_point::offset,
-                                    &joinery::stream::resume_point::read,
-                                    &joinery::stream::resume_point::replay> {};

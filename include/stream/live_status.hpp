@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../containers/bindings.hpp"
 #include "dead_letter.hpp"
 #include "job_wait.hpp"
 #include "timestamp.hpp"
@@ -12,8 +11,6 @@
 #include <vector>
 
 namespace joinery::stream {
-
-using containers::get;
 
 /// What a live job shows besides its partition_statuses.
 struct live_status {
@@ -33,9 +30,3 @@ struct live_status {
 };
 
 } // namespace joinery::stream
-
-template <>
-struct std::tuple_size<joinery::stream::live_status>
-    : joinery::containers::bindings<&joinery::stream::live_status::has_windows,
-                                    &joinery::stream::live_status::emitted,
-                                    &joinery::stream::live_status::partitions> {};

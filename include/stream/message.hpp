@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../containers/bindings.hpp"
 #include "detail/text/field_text.hpp"
 #include "detail/text/job_time.hpp"
 #include "detail/text/time_pattern.hpp"
@@ -20,8 +19,6 @@
 #include <string_view>
 
 namespace joinery::stream {
-
-using containers::get;
 
 /// A header of a message, a column of a CSV row, or a member of a JSON object.
 struct header {
@@ -164,16 +161,3 @@ private:
 };
 
 } // namespace joinery::stream
-
-template <>
-struct std::tuple_size<joinery::stream::bookmark>
-    : joinery::containers::bindings<&joinery::stream::bookmark::file,
-                                    &joinery::stream::bookmark::end> {};
-
-template <>
-struct std::tuple_size<joinery::stream::message>
-    : joinery::containers::bindings<
-          &joinery::stream::message::offset, &joinery::stream::message::bytes,
-          &joinery::stream::message::key, &joinery::stream::message::timestamp,
-          &joinery::stream::message::headers, &joinery::stream::message::problem,
-          &joinery::stream::message::bookmark, &joinery::stream::message::notation> {};

@@ -170,8 +170,6 @@ public:
     /// start from. The event base_named reports completion. Call it once for a name, on one worker:
     /// if that worker exits before the event, use another name.
     void create_savepoint(const std::string& name) { finite_core(*this).create_savepoint(name); }
-    /// The older name of create_savepoint.
-    void name_base(const std::string& name) { create_savepoint(name); }
 
     /// What is stable of all partitions that this worker has; of all, with gather.
     totals total() const {

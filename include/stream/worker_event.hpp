@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../containers/bindings.hpp"
 #include "../gossip/event.hpp"
 #include "contradiction.hpp"
 
@@ -10,8 +9,6 @@
 #include <string>
 
 namespace joinery::stream {
-
-using containers::get;
 
 enum class worker_event_kind : std::uint8_t {
     stopped,        ///< a partition counts no further; evidence says why; text: what the job threw
@@ -53,14 +50,3 @@ struct worker_event {
 };
 
 } // namespace joinery::stream
-
-template <>
-struct std::tuple_size<joinery::stream::worker_event>
-    : joinery::containers::bindings<
-          &joinery::stream::worker_event::kind, &joinery::stream::worker_event::partition,
-          &joinery::stream::worker_event::text, &joinery::stream::worker_event::evidence,
-          &joinery::stream::worker_event::from_gossip> {};
-
-#ifndef JOINERY_COMPILED
-#include "progress.hpp" // programs may rely on getting it from here
-#endif

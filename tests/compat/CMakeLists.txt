@@ -25,7 +25,7 @@ if(TARGET joinery_compat_folders AND joinery_sodium_FOUND AND joinery_zlib_FOUND
     AND joinery_zstd_FOUND)
   set(codecs joinery::sodium joinery::zlib joinery::zstd)
   target_sources(joinery_compat_folders PRIVATE
-    bindings_test.cpp clusters_test.cpp consumers_test.cpp processors_test.cpp services_test.cpp
+    clusters_test.cpp consumers_test.cpp processors_test.cpp services_test.cpp
     totals_test.cpp waits_test.cpp)
   target_link_libraries(joinery_compat_folders PRIVATE ${codecs})
   target_compile_definitions(joinery_compat_folders PRIVATE JOINERY_HAS_CODEC)
@@ -39,7 +39,7 @@ else()
   joinery_skip(compat.services "it needs Asio, SQLite, libsodium, zlib and zstd")
   set_property(GLOBAL APPEND PROPERTY JOINERY_LEFT_OUT tests/compat/services.hpp
     tests/compat/services_test.cpp tests/compat/write.cpp tests/compat/write_services.hpp
-    tests/compat/bindings_test.cpp tests/compat/clusters.hpp tests/compat/clusters_test.cpp
+    tests/compat/clusters.hpp tests/compat/clusters_test.cpp
     tests/compat/write_clusters.hpp tests/compat/processors.hpp tests/compat/processors_test.cpp
     tests/compat/write_processors.hpp tests/compat/consumers.hpp tests/compat/consumers_test.cpp
     tests/compat/write_consumers.hpp tests/compat/totals.hpp tests/compat/totals_test.cpp

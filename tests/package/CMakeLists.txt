@@ -81,14 +81,7 @@ else()
   joinery_skip(package.conan "it needs Conan: scripts/setup --examples")
 endif()
 
-set(use_old_names "${CMAKE_CXX_COMPILER}" -std=c++23 -fsyntax-only -Wall -Wextra -Wpedantic -Werror
-  "-I${PROJECT_SOURCE_DIR}/include" "${CMAKE_CURRENT_SOURCE_DIR}/deprecated.cpp")
-add_test(NAME package.old_names COMMAND ${use_old_names})
-add_test(NAME package.old_names_warned COMMAND ${use_old_names} -DJOINERY_WARN_DEPRECATED)
-set_tests_properties(package.old_names_warned PROPERTIES
-  PASS_REGULAR_EXPRESSION "old_amount.*use amount.*doubled.*use twice")
-
 get_property(tests DIRECTORY PROPERTY TESTS)
 set_tests_properties(${tests} PROPERTIES LABELS package TIMEOUT 600)
-list(REMOVE_ITEM tests package.install package.old_names package.old_names_warned package.vendored)
+list(REMOVE_ITEM tests package.install package.vendored)
 set_tests_properties(${tests} PROPERTIES FIXTURES_REQUIRED joinery_installed)

@@ -171,14 +171,10 @@ TEST_CASE("members, files and backups that disagree on copysets are refused") {
     }
 }
 
-TEST_CASE("release 0.3 sees copysets as 256 more replicas, and its bindings of options hold") {
+TEST_CASE("release 0.3 sees copysets as 256 more replicas") {
     const shards::detail::layout its{64, 3, 7, true}, seen{64, 259, 7};
     CHECK(wire::encode_nested(its) == wire::encode_nested(seen));
     CHECK(its.fingerprint() == seen.fingerprint());
-    const auto [replicas, count, weight, replace, scrub, calls, bytes, least_log] =
-        shards::options{.least_log = 5};
-    const std::size_t last = least_log;
-    CHECK(last == 5);
 }
 
 } // namespace copysets_test

@@ -65,15 +65,12 @@ TEST_CASE("a read's token covers the writes of any number of coordinators (rule 
     }
 }
 
-TEST_CASE("a token and a read's result keep their structured bindings") {
+TEST_CASE("a token of one dot has the bytes of its shard, writer and number") {
     static_assert(std::is_trivially_copyable_v<shards::token>);
     constexpr shards::token written{1, {2}, 3};
-    const auto& [shard, writer, number] = written;
-    const auto bytes = wire::encode_nested(std::tuple(shard, writer, number));
+    const auto bytes =
+        wire::encode_nested(std::tuple(written.shard, written.writer, written.number));
     CHECK(wire::encode_nested(written) == bytes);
-    const auto [ended, why, of_copy, value, error] = shards::read_result<int>{.value = 7};
-    const bool has_value = value == 7;
-    CHECK(has_value);
 }
 
 TEST_CASE("a call that finds no copy with its member's writes goes on, below current (rule C3)") {

@@ -202,12 +202,6 @@ TEST_CASE("key_value_backend: a late write applies whole after a failover has lo
     CHECK(restart(tapped) == contents{{"log", "kept;late;"}});
 }
 
-TEST_CASE("a storage::write binds the six names of 0.3") {
-    const auto [key, value, expect, ttl, fence, action] = storage::write{"k", "v"};
-    const std::string both = key + value;
-    CHECK(both == "kv");
-}
-
 TEST_CASE("key_value_backend: the retries of an outage leave no growing list of parts to erase") {
     struct link : storage::key_value_wrapper {
         explicit link(memory_store& its) : key_value_wrapper(its) {}

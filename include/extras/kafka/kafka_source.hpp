@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../containers/bindings.hpp"
 #include "../../stream/live_source.hpp"
 #include "../../stream/message.hpp"
 #include "../../stream/source.hpp"
@@ -44,7 +43,6 @@ struct kafka_source_options {
     /// saves CPU time: librdkafka allocates a buffer to parse them, even if there are none.
     bool reads_headers = true;
 };
-using containers::get;
 
 /// A topic of Kafka as the input of a job. It joins no consumer group and commits nothing.
 ///
@@ -182,11 +180,3 @@ struct detail::source_wakeup<kafka_source> {
 static_assert(stream::source<kafka_source> && stream::live_source<kafka_source>);
 
 } // namespace joinery::extras
-
-template <>
-struct std::tuple_size<joinery::extras::kafka_source_options>
-    : joinery::containers::bindings<&joinery::extras::kafka_source_options::complete,
-                                    &joinery::extras::kafka_source_options::patience,
-                                    &joinery::extras::kafka_source_options::settings,
-                                    &joinery::extras::kafka_source_options::configure,
-                                    &joinery::extras::kafka_source_options::read_ahead> {};

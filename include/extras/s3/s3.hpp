@@ -10,7 +10,6 @@
 
 #include <algorithm>
 #include <cstddef>
-#include <fstream> // programs may rely on getting it from here
 #include <map>
 #include <optional>
 #include <span>

@@ -5,7 +5,6 @@
 #include <type_traits>
 #include <utility>
 
-#include "../../containers/bindings.hpp"
 #include "../fields.hpp"
 
 namespace joinery::wire::detail {
@@ -34,16 +33,13 @@ constexpr std::size_t initialisers() {
 }
 
 /// Whether the macro names every member. True where they cannot be counted, and for a struct that
-/// says `static constexpr bool has_local_members = true`. A struct of the library that has gained
-/// fields needs only those of its first release: a program cannot add that line to it.
+/// says `static constexpr bool has_local_members = true`.
 template <class T>
 constexpr bool names_all_members() {
     if constexpr (!std::is_aggregate_v<T> || requires { T::has_local_members; }) {
         return true;
     } else {
         return []<class... F>(fields<F...>) {
-            if constexpr (containers::has_bindings<T>)
-                if (sizeof...(F) >= std::tuple_size_v<T>) return true;
             return !has_members<T, (std::size_t{1} + ... +
                                     initialisers<typename F::template type<T>>())>;
         }(fields_of<T>{});

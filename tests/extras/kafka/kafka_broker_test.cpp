@@ -284,10 +284,6 @@ TEST_CASE("Kafka: without reads_headers a message loses only its headers") {
     CHECK(spelled(*found) == "key=value");
     CHECK((found->timestamp == stream::timestamp(1234ms)));
     CHECK(found->problem.empty());
-
-    const auto [complete, patience, settings, configure, read_ahead] =
-        extras::kafka_source_options();
-    CHECK(read_ahead == 32U << 20U);
 }
 
 TEST_CASE("Kafka: added partitions and a broker that stops answering are warned of") {

@@ -309,13 +309,6 @@ TEST_CASE_FIXTURE(consumer_job, "an unreadable record's dead letter has no other
     CHECK(sink.whole_letters.front().headers.empty());
 }
 
-TEST_CASE("a topic's options bind as their first three fields") {
-    const auto [connections, max_bytes, accepts_any_sink] = extras::threaded_outbox_options();
-    CHECK(connections == 4);
-    const auto [time_of, group, starts_at_group] = extras::topic_options{.starts_at_group = true};
-    CHECK((!time_of && group == nullptr && starts_at_group));
-}
-
 TEST_CASE_FIXTURE(consumer_job, "options that the source cannot serve are refused") {
     consumer_worker one(*this);
     const auto read = [&](const extras::topic_options& given) {

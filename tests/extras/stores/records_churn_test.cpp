@@ -76,7 +76,7 @@ TEST_CASE_FIXTURE(world, "only_store: a record does not grow with its writers (r
     CHECK(stored() == before);
 }
 
-TEST_CASE("only_store: the stored receipts, and the bindings of the options") {
+TEST_CASE("only_store: the stored receipts") {
     crdt::g_counter updates, expected;
     for (std::uint64_t n = 1; n <= 11; ++n) {
         storage::detail::receipt::append(updates, 2 * (100 - n));
@@ -84,8 +84,6 @@ TEST_CASE("only_store: the stored receipts, and the bindings of the options") {
         if (n > 3) expected.increment(crdt::replica_id::of("records", 1 + n % 8), 100 - n);
     }
     CHECK(updates == expected);
-    const auto [timeout, keys, limits] = extras::records_options{};
-    static_assert(std::is_same_v<decltype(limits), const joinery::wire::limits>);
 }
 
 TEST_CASE("only_store: a receipt settles a lost reply for eight updates (rule G11)") {

@@ -66,16 +66,9 @@ private:
 
 using channel = gossip::sealed_channel<toy_cipher>;
 
-channel channel_of(std::string_view name, std::uint64_t epoch = 1,
-                   std::string_view cluster = "test") {
-    channel made(cluster, name, epoch);
-    made.add_key(1, toy_cipher("the key"));
-    return made;
-}
-
 bytes text(std::string_view of) { return secret_of(of); }
 
-// A channel as programs make it now; `random` stands for the bytes of a start.
+// `random` stands for the bytes of a start.
 constexpr std::uint64_t began = 1'700'000'000'000; // milliseconds
 gossip::identity start_of(std::string_view name, std::uint64_t random, std::uint64_t at = began) {
     gossip::identity who;
@@ -88,6 +81,40 @@ gossip::identity start_of(std::string_view name, std::uint64_t random, std::uint
 channel started(const gossip::identity& who, std::size_t max_senders = 1024) {
     channel made(who, max_senders);
     made.add_key(1, toy_cipher("the key"));
+    return made;
+}
+// A channel whose first second is over, so that it opens what others seal.
+channel without_key(const gossip::identity& who, std::size_t max_senders = 1024,
+                    std::uint64_t max_seals = 1U << 30U) {
+    channel made(who, max_senders, max_seals);
+    made.observe_wall(began + 1000);
+    return made;
+}
+channel channel_of(std::string_view name, std::string_view cluster = "test") {
+    gossip::identity who = start_of(name, 1);
+    who.cluster = cluster;
+    channel made = without_key(who);
+    made.add_key(1, toy_cipher("the key"));
+    return made;
+}
+
+// A datagram of version 1, as docs/internals/gossip-format.md has it.
+bytes untimed(std::string_view name, std::uint64_t epoch, std::uint32_t sequence) {
+    const auto hash = [](std::string_view of) {
+        return wire::content_hash64(std::as_bytes(std::span(of)));
+    };
+    wire::writer head, nonce, associated;
+    for (const char each : {'J', 'S', '\x01'}) head.u8(static_cast<std::uint8_t>(each));
+    head.fixed32(1);
+    head.fixed64(hash(name));
+    head.fixed64(epoch);
+    head.fixed64(sequence);
+    nonce.fixed64(wire::mix(hash(name), epoch));
+    nonce.fixed32(sequence);
+    associated.fixed64(hash("test"));
+    associated.raw(head.bytes());
+    bytes made = head.take();
+    toy_cipher("the key").seal(nonce.bytes(), associated.bytes(), text("x"), made);
     return made;
 }
 
@@ -131,12 +158,12 @@ TEST_CASE("no datagram that is plain, altered, cut or of another cluster or key 
         wrong[bit / 8] ^= static_cast<std::byte>(1U << (bit % 8));
         CHECK(to.open(wrong, opened) != status::ok);
     }
-    channel foreign = channel_of("a", 1, "another");
+    channel foreign = channel_of("a", "another");
     CHECK(to.open(foreign.seal(text("x")), opened) == status::auth_failed);
-    channel stranger("test", "a", 1);
+    channel stranger = without_key(start_of("a", 1));
     stranger.add_key(1, toy_cipher("another key"));
     CHECK(to.open(stranger.seal(text("x")), opened) == status::auth_failed);
-    channel newer("test", "a", 1);
+    channel newer = without_key(start_of("a", 1));
     newer.add_key(7, toy_cipher("the key"));
     CHECK(to.open(newer.seal(text("x")), opened) == status::unknown_key);
     CHECK(to.statistics().count(status::ok) == 0);
@@ -178,14 +205,15 @@ TEST_CASE("datagrams out of order are opened within the window, and each of them
     CHECK(to.open(sent[3000 - channel::window], opened) == status::ok);
 }
 
-TEST_CASE("a former epoch is refused, a later one begins anew") {
-    channel first = channel_of("a", 1), second = channel_of("a", 2), to = channel_of("b");
+TEST_CASE("in version 1, a former epoch is refused, and a later one begins anew") {
+    channel to = channel_of("b");
     bytes opened;
-    const bytes old = first.seal(text("old")), late = first.seal(text("late"));
-    CHECK(to.open(old, opened) == status::ok);
-    CHECK(to.open(second.seal(text("new")), opened) == status::ok);
-    CHECK(to.open(old, opened) == status::stale_epoch);
-    CHECK(to.open(late, opened) == status::stale_epoch);
+    CHECK(to.open(untimed("a", 1, 1), opened) == status::ok);
+    CHECK(opened == text("x"));
+    CHECK(to.open(untimed("a", 1, 1), opened) == status::replayed);
+    CHECK(to.open(untimed("a", 2, 1), opened) == status::ok);
+    CHECK(to.open(untimed("a", 1, 1), opened) == status::stale_epoch);
+    CHECK(to.open(untimed("a", 1, 2), opened) == status::stale_epoch);
 }
 
 TEST_CASE("a ring of two keys is rotated without loss") {
@@ -206,7 +234,7 @@ TEST_CASE("a ring of two keys is rotated without loss") {
 }
 
 TEST_CASE("a key that has sealed enough seals no more") {
-    channel from("test", "a", 1, 10, 3);
+    channel from = without_key(start_of("a", 1), 10, 3);
     from.add_key(1, toy_cipher("one"));
     for (int i = 0; i < 3; ++i) from.seal(text("x"));
     CHECK(from.seals_left() == 0);
@@ -217,11 +245,11 @@ TEST_CASE("a key that has sealed enough seals no more") {
 }
 
 TEST_CASE("only who has the key is remembered, and so many at most") {
-    channel to("test", "b", 1, 2);
+    channel to = without_key(start_of("b", 1), 2);
     to.add_key(1, toy_cipher("the key"));
     bytes opened;
     for (int i = 0; i < 100; ++i) {
-        channel stranger("test", "stranger" + std::to_string(i), 1);
+        channel stranger = without_key(start_of("stranger" + std::to_string(i), 1));
         stranger.add_key(1, toy_cipher("a guess"));
         CHECK(to.open(stranger.seal(text("x")), opened) == status::auth_failed);
     }
@@ -302,7 +330,7 @@ TEST_CASE("what was opened before a restart is not opened after it") {
 
 TEST_CASE("who has sealed a datagram is told, and which of its lives") {
     channel a = started(start_of("a", 1)), again = started(start_of("a", 2)),
-            older = channel_of("c", 77), to = started(start_of("b", 3));
+            to = started(start_of("b", 3));
     for (channel* each : {&a, &again, &to}) each->observe_wall(began + 1000);
     bytes opened;
     gossip::seal_sender from, other;
@@ -312,7 +340,7 @@ TEST_CASE("who has sealed a datagram is told, and which of its lives") {
     CHECK(to.open(again.seal(text("x")), opened, other) == status::ok);
     CHECK(other.is("a"));
     CHECK(other != from);
-    CHECK(to.open(older.seal(text("x")), opened, from) == status::ok);
+    CHECK(to.open(untimed("c", 77, 1), opened, from) == status::ok);
     CHECK(from.is("c"));
     CHECK(from.life == 77);
 }
@@ -361,15 +389,12 @@ TEST_CASE("a sender's count begins anew after 2^32 datagrams, and nothing is los
 }
 
 TEST_CASE("engines come in sync through sealed datagrams, and a plain one changes nothing") {
-    bool is_timed = true;
-    SUBCASE("of programs that give the identity") {}
-    SUBCASE("of programs that give an epoch") { is_timed = false; }
     std::vector<engine> engines;
     std::vector<channel> channels;
     for (std::size_t node = 0; node < 2; ++node) {
         engines.emplace_back(config_of(node, 2), 5 + node);
         const std::string name = "node" + std::to_string(node);
-        channels.push_back(is_timed ? started(start_of(name, 1 + node)) : channel_of(name));
+        channels.push_back(started(start_of(name, 1 + node)));
         engines[node].update(&shared_state::tags, [&](auto& s, auto self) {
             return s.add(self, "of " + std::to_string(node));
         });
@@ -384,7 +409,7 @@ TEST_CASE("engines come in sync through sealed datagrams, and a plain one change
                 CHECK(channels[1 - node].open(each.bytes, opened) == status::not_sealed);
                 // In the second of their start, they take nothing.
                 const auto found = channels[1 - node].open(channels[node].seal(each.bytes), opened);
-                REQUIRE(found == (is_timed && step < 20 ? status::wrong_time : status::ok));
+                REQUIRE(found == (step < 20 ? status::wrong_time : status::ok));
                 if (found == status::ok) engines[1 - node].receive(address_of(node), opened, now);
             }
         }

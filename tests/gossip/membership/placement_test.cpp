@@ -5,6 +5,7 @@
 
 #include <doctest/doctest.h>
 
+#include <algorithm>
 #include <map>
 #include <set>
 #include <span>
@@ -110,20 +111,17 @@ TEST_CASE("a node that comes or goes moves only the keys that it gets or had") {
     const auto all = keys(20'000);
     const placement ten(nodes(10), 2);
     const placement eleven(nodes(11), 2);
-    const auto moves = gossip::moves_between(ten, eleven, all);
-    CHECK(moves.size() > all.size() * 2 / 11 * 9 / 10);
-    CHECK(moves.size() < all.size() * 2 / 11 * 11 / 10);
-    for (const gossip::move& each : moves) {
-        CHECK(each.to == "node10");
-        CHECK(each.from != "node10");
-        CHECK(!each.from.empty());
+    std::size_t moved = 0;
+    for (const std::uint64_t key : all) {
+        const auto before = ten.owners(key);
+        for (const std::string& owner : eleven.owners(key)) {
+            if (std::ranges::contains(before, owner)) continue;
+            CHECK(owner == "node10");
+            ++moved;
+        }
     }
-    for (const gossip::move& each : gossip::moves_between(eleven, ten, all)) {
-        const auto old = eleven.owners(each.key_hash);
-        CHECK(std::find(old.begin(), old.end(), "node10") != old.end());
-        CHECK(each.from != "node10"); // the replica that stays has it too
-    }
-    CHECK(gossip::moves_between(ten, ten, all).empty());
+    CHECK(moved > all.size() * 2 / 11 * 9 / 10);
+    CHECK(moved < all.size() * 2 / 11 * 11 / 10);
 }
 
 TEST_CASE("a zone that goes leaves its keys' other replicas where they are") {
@@ -172,35 +170,6 @@ TEST_CASE("a router asks the primary, then the near and the healthy, then who wo
     const auto ill = placement(all, 3).preference("key");
     CHECK(ill[2] == owners[0]);
     CHECK(placement(all, 3).owners("key") == owners); // a suspicion moves nothing
-}
-
-TEST_CASE("the retry schedule goes through the list with ever longer waits") {
-    gossip::retry_schedule schedule;
-    const auto all = schedule.attempts(3);
-    REQUIRE(all.size() == 12);
-    CHECK(all[0].whom == 0);
-    CHECK(all[2].whom == 2);
-    CHECK(all[3].whom == 0);
-    CHECK(all[3].wait == 2 * all[0].wait);
-    CHECK(schedule.attempts(0).empty());
-    schedule.rounds = 9;
-    CHECK(schedule.attempts(1).at(6).wait == 64 * schedule.first);
-    CHECK(schedule.attempts(1).at(7).wait == schedule.most);
-    CHECK(schedule.attempts(1).at(8).wait == schedule.most);
-}
-
-TEST_CASE("the live members are the places") {
-    std::vector<gossip::peer> members(3);
-    members[0].name = "a";
-    members[1].name = "b";
-    members[1].status = gossip::member_status::dead;
-    members[2].name = "c";
-    members[2].status = gossip::member_status::suspect;
-    const auto all = gossip::places_of(members, {"me", "z", 1, true});
-    REQUIRE(all.size() == 3);
-    CHECK(all[0].name == "me");
-    CHECK(all[1] == place{"a", "", 1, true});
-    CHECK(!all[2].healthy);
 }
 
 } // namespace placement_test

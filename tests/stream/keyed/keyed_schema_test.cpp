@@ -352,11 +352,6 @@ TEST_CASE("a table of optional values tells an absent key from an empty value") 
     CHECK_FALSE(expiring.find(0, 2).has_value());
 }
 
-TEST_CASE("the options keep their structured binding") {
-    const auto [max_pending_bytes] = stream::keyed_state_options{7};
-    CHECK(max_pending_bytes == 7);
-}
-
 TEST_CASE("a layout keeps its bytes") {
     CHECK(containers::to_hex(keyed::layout_of<box<stream::timestamp>>().encode()) ==
           "00"

@@ -40,7 +40,7 @@ public:
     static std::uint32_t partitions() { return 1; }
     void resume(std::uint32_t /*p*/, const stream::resume_point& point) {
         read_.clear();
-        for (const auto& [file, end] : point.read) read_[file] = end;
+        for (const stream::bookmark& each : point.read) read_[each.file] = each.end;
         replay_.assign(point.replay.begin(), point.replay.end());
         offset_ = point.offset;
     }

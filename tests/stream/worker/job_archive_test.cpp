@@ -500,7 +500,7 @@ TEST_CASE("a named base is in the archive once it is announced, and stays there"
     scenario job(tally{}, finite());
     job.produce(4s);
     job.store.percent = 100;
-    job.worker(0).name_base("v2");
+    job.worker(0).create_savepoint("v2");
     job.produce(3s);
     CHECK(!job.has_event(kind::base_named));
     job.store.percent = 0;

@@ -144,7 +144,7 @@ TEST_CASE("a new version continues a partition that has stopped at a loss") {
     here().at(0).lost(next, next + 5);
     one.net().run_for(1s);
     CHECK(here().stopped(0).value().missing() == stream::missing_range{next, next + 5});
-    here().name_base("v2");
+    here().create_savepoint("v2");
     REQUIRE(one.net().run_until([&] { return one.deploy_from("v2", {"2"}); }, 10s));
     one.kill(0);
     one.start(0);

@@ -127,7 +127,7 @@ TEST_CASE("a base stays while the record that names it cannot be read") {
     machine one;
     one.options.cut_every = 100;
     one.before_each_turn = [](worker& process) {
-        if (process.state().stable({{}, 0}).offset > 500) process.name_base("v2");
+        if (process.state().stable({{}, 0}).offset > 500) process.create_savepoint("v2");
     };
     one.run(records, 3s, true);
     REQUIRE(one.events[kind::base_named] == 1);

@@ -110,7 +110,7 @@ private:
         if (tries_++ % 8 == 0) { // who was asked last may be gone
             const std::size_t i = chance_.below(workers_);
             name_ = std::to_string(versions_) + "." + std::to_string(tries_);
-            if (some_.net().running(i)) some_.net().engine(i).it().name_base(name_);
+            if (some_.net().running(i)) some_.net().engine(i).it().create_savepoint(name_);
         }
         const bool back = versions_ == 1;
         if (some_.deploy_from(name_, {back ? "1" : "2", back ? 1U : 100U})) {

@@ -514,7 +514,7 @@ TEST_CASE("a base that is lost stops nothing, and is named anew") {
     two.kill(0);
     two.all().disks[0].records["progress"] = wire::encode_nested(known);
     two.start(0);
-    two.net().engine(0).it().name_base("lost");
+    two.net().engine(0).it().create_savepoint("lost");
     REQUIRE(two.net().run_until([&] { return two.finished(); }, 60s));
     CHECK(two.judge() == "");
     CHECK(two.named("lost"));
@@ -523,7 +523,7 @@ TEST_CASE("a base that is lost stops nothing, and is named anew") {
 TEST_CASE("a base that was told of survives the end of all workers and a disk") {
     cluster three(31, 3, words(31, 3, 4000), {.cut_every = 50});
     three.net().run_for(1s);
-    three.net().engine(0).it().name_base("v2");
+    three.net().engine(0).it().create_savepoint("v2");
     REQUIRE(three.net().run_until([&] { return three.deploy_from("v2", {"2", 100}); }, 10s));
     for (std::size_t i = 0; i < 3; ++i) three.kill(i);
     SUBCASE("with all disks") {}
@@ -539,7 +539,7 @@ TEST_CASE("a base has all partitions") {
     auto& it = one.net().engine(0).it();
     it.own(std::vector<std::uint32_t>{0});
     one.net().run_for(1s);
-    it.name_base("half");
+    it.create_savepoint("half");
     one.net().run_for(5s);
     CHECK_FALSE(one.named("half"));
     it.own(std::vector<std::uint32_t>{1});
@@ -554,7 +554,7 @@ TEST_CASE("only who was asked chooses where a new version begins") {
         four.net().engine(i).it().own(partitions);
     };
     for (std::size_t i = 0; i < 4; ++i) own(i, {});
-    four.net().engine(0).it().name_base("v2");
+    four.net().engine(0).it().create_savepoint("v2");
     four.net().run_for(500ms);
     const auto& far = four.net().engine(2).it().state();
     CHECK(far.names.contains("v2"));
@@ -576,7 +576,7 @@ TEST_CASE("a disk keeps what it promised for a name, whatever others propose") {
     for (std::size_t i = 0; i < 3; ++i) own(i, {0});
     three.net().run_for(1s);
     for (std::size_t i = 0; i < 3; ++i) own(i, {});
-    three.net().engine(0).it().name_base("v2");
+    three.net().engine(0).it().create_savepoint("v2");
     three.net().run_for(500ms);
     three.kill(0); // so nobody chooses
     own(1, {0});
@@ -604,7 +604,7 @@ TEST_CASE("one name asked for in two places gives one result, after a restart") 
     four.net().partition({{0, 1}, {2, 3}});
     for (const std::size_t i : {0U, 2U}) {
         four.net().run_for(2s);
-        four.net().engine(i).it().name_base("v2");
+        four.net().engine(i).it().create_savepoint("v2");
     }
     four.net().run_for(2s);
     for (const std::size_t i : {0U, 2U}) REQUIRE(four.net().engine(i).named.contains("v2"));

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../../containers/bindings.hpp"
 #include "../../../wire/hash.hpp"
 #include "../../../wire/reader.hpp"
 #include "../../../wire/writer.hpp"
@@ -20,8 +19,6 @@
 #include <vector>
 
 namespace joinery::stream {
-
-using containers::get;
 
 namespace detail {
 
@@ -216,25 +213,3 @@ private:
 };
 
 } // namespace joinery::stream
-
-template <>
-struct std::tuple_size<joinery::stream::mark>
-    : joinery::containers::bindings<&joinery::stream::mark::end, &joinery::stream::mark::input,
-                                    &joinery::stream::mark::clock, &joinery::stream::mark::floor,
-                                    &joinery::stream::mark::emitted,
-                                    &joinery::stream::mark::is_checkpoint,
-                                    &joinery::stream::mark::read, &joinery::stream::mark::gone> {};
-
-template <>
-struct std::tuple_size<joinery::stream::live_key>
-    : joinery::containers::bindings<
-          &joinery::stream::live_key::line, &joinery::stream::live_key::number,
-          &joinery::stream::live_key::at, &joinery::stream::live_key::watermark,
-          &joinery::stream::live_key::root, &joinery::stream::live_key::windows,
-          &joinery::stream::live_key::files, &joinery::stream::live_key::dead_letters,
-          &joinery::stream::live_key::base_line, &joinery::stream::live_key::base,
-          &joinery::stream::live_key::after_loss, &joinery::stream::live_key::marks> {};
-
-#ifndef JOINERY_COMPILED
-#include "../../progress.hpp" // programs may rely on getting it from here
-#endif

@@ -26,7 +26,3 @@ struct partition_status {
 };
 
 } // namespace joinery::stream
-
-#ifndef JOINERY_COMPILED
-#include "../../progress.hpp" // programs may rely on getting it from here
-#endif
