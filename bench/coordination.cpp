@@ -12,7 +12,7 @@
 #include <coordination/election.hpp>
 #include <coordination/lock.hpp>
 #include <extras/advance.hpp>
-#include <extras/etcd/etcd_cells.hpp>
+#include <extras/etcd/etcd_lock_store.hpp>
 
 #include <algorithm>
 #include <atomic>
@@ -28,10 +28,10 @@
 #include <curl/curl.h>
 #endif
 #ifdef HAS_joinery_postgres
-#include <extras/postgres/postgres_cells.hpp>
+#include <extras/postgres/postgres_lock_store.hpp>
 #endif
 #ifdef HAS_joinery_sqlite
-#include <extras/sqlite/sqlite_cells.hpp>
+#include <extras/sqlite/sqlite_lock_store.hpp>
 #endif
 
 namespace {
@@ -175,7 +175,7 @@ double together(F f) {
 void write_row(bench::rows& table, const std::vector<std::string>& where) {
     constexpr int writes = 20;
     std::vector<std::unique_ptr<bare_etcd>> bare;
-    std::vector<extras::etcd_cells> stores;
+    std::vector<extras::etcd_lock_store> stores;
     std::vector<std::uint64_t> versions(64);
     for (int i = 0; i < 64; ++i) {
         bare.push_back(std::make_unique<bare_etcd>(where[0]));
@@ -237,12 +237,12 @@ void watch_row(bench::rows& table, const std::vector<std::string>& where) {
         return sum;
     });
     auto& ours = g.once("a watch of a cell", rounds, [&] {
-        extras::etcd_cells writer(where);
+        extras::etcd_lock_store writer(where);
         auto known = writer.read("watched", seconds(10));
         std::atomic<std::uint64_t> told = known.version;
         std::atomic<bool> is_ready = false;
         std::thread watcher([&, version = known.version]() mutable {
-            extras::etcd_cells its(where);
+            extras::etcd_lock_store its(where);
             its.watch("watched", version, milliseconds(50));
             is_ready = true;
             for (int i = 0; i < rounds;) {
@@ -273,7 +273,7 @@ void etcd_rows(bench::rows& table) {
     if (extras_test::etcd_server::program().empty()) return;
     const extras_test::etcd_server server;
     const auto where = server.where();
-    extras::etcd_cells store(where);
+    extras::etcd_lock_store store(where);
     while (store.compare_and_set("ready", 0, "", seconds(1)).what ==
            coordination::outcome::unavailable)
         std::this_thread::sleep_for(milliseconds(50));
@@ -286,7 +286,7 @@ void etcd_rows(bench::rows& table) {
     write_row(table, where);
     watch_row(table, where);
 #endif
-    election_rows(table, "etcd", [&] { return extras::etcd_cells(where); });
+    election_rows(table, "etcd", [&] { return extras::etcd_lock_store(where); });
 }
 
 #ifdef HAS_joinery_postgres
@@ -295,7 +295,7 @@ void postgres_rows(bench::rows& table) {
     const extras_test::postgres_server server(true);
     const auto open = [&] {
         for (;;) try {
-                return extras::postgres_cells(server.where());
+                return extras::postgres_lock_store(server.where());
             } catch (const std::runtime_error&) {
                 std::this_thread::sleep_for(milliseconds(50));
             }
@@ -329,7 +329,7 @@ void postgres_rows(bench::rows& table) {
 void sqlite_rows(bench::rows& table) {
     const extras_test::scratch folder;
     const std::string file = folder.path() / "cells.db";
-    extras::sqlite_cells store(file), other(file);
+    extras::sqlite_lock_store store(file), other(file);
     sqlite3* bare = other.connection();
     ::sqlite3_exec(bare, "CREATE TABLE bare (name TEXT PRIMARY KEY, version INTEGER, value BLOB)",
                    nullptr, nullptr, nullptr);
@@ -339,7 +339,7 @@ void sqlite_rows(bench::rows& table) {
     lock_row(table, "a lock in SQLite, over two bare updates", store, [&] {
         for (int i = 0; i < 2; ++i) ::sqlite3_exec(bare, update.c_str(), nullptr, nullptr, nullptr);
     });
-    election_rows(table, "SQLite", [&] { return extras::sqlite_cells(file); });
+    election_rows(table, "SQLite", [&] { return extras::sqlite_lock_store(file); });
 }
 #endif
 

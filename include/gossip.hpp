@@ -6,8 +6,6 @@
 #include "gossip/application_message.hpp"
 #include "gossip/changes.hpp"
 #include "gossip/config.hpp"
-#include "gossip/detail/shared/log_file.hpp"
-#include "gossip/detail/shared/stored_replica.hpp"
 #include "gossip/engine.hpp"
 #include "gossip/error.hpp"
 #include "gossip/event.hpp"

@@ -5,7 +5,6 @@
 
 #include "joinery_version.hpp"
 #include "merkle/chunks.hpp"
-#include "merkle/detail/shared/digest.hpp"
 #include "merkle/index.hpp"
 #include "merkle/options.hpp"
 #include "merkle/reconciler.hpp"

@@ -7,9 +7,6 @@
 
 #include "joinery_version.hpp"
 #include "wire/codec.hpp"
-#include "wire/detail/shared/name_of.hpp"
-#include "wire/detail/shared/schema_hash.hpp"
-#include "wire/detail/shared/varint.hpp"
 #include "wire/error.hpp"
 #include "wire/fields.hpp"
 #include "wire/hash.hpp"

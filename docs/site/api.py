@@ -156,7 +156,7 @@ def read(folder: pathlib.Path) -> list[Header]:
     for node in reader.public_nodes():
         file = place_of(node)[0]
         path = HOMES.get(file, file)
-        if "/detail/" in path:
+        if "/detail/" in path or path.startswith("containers/"):
             continue
         header = headers.setdefault(path, Header(path))
         if node.tag == "memberdef":

@@ -99,7 +99,7 @@ inline std::string describe(const gossip::event& what) {
 }
 
 /// Why a partition stopped, as what follows its name.
-inline std::string describe(const stream::contradiction& what) {
+inline std::string describe(const stream::partition_failure& what) {
     if (const auto gone = what.missing())
         return "stops: " + gone->text() + " were removed before they were counted";
     std::string why = "stops";

@@ -161,7 +161,7 @@ public:
         emit([&](const step& next) { sink.write(next, how); });
     }
 
-    /// The older name of emit, and the one to use with Qt.
+    /// As emit, for programs with Qt, where emit is a macro.
     template <std::invocable<const step&> Sink>
     void put_out(Sink sink) {
         emit([&](const step& next) { sink(next); });

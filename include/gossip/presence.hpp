@@ -44,7 +44,6 @@ public:
     using mapped_type = V;
     using entry = presence_entry<K, V>;
     using change = presence_change<K, V>;
-    using presence_keeper = detail::presence_keeper<presence>; ///< for the engine
 
     /// What is stored, by run, also of dead members: for tools. Programs read engine.present().
     std::vector<entry> value() const {
@@ -59,7 +58,7 @@ public:
     }
 
 private:
-    friend presence_keeper;
+    friend detail::presence_keeper<presence>;
 
     using core::live;
 

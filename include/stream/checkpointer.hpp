@@ -53,11 +53,6 @@ public:
                                                   codec::functions())) {}
     checkpointer(const gossip::identity& who, checkpointer_options options)
         : checkpointer(gossip::config_of(who), who.random(0), std::move(options)) {}
-    /// For the consumer.
-    checkpointer(const gossip::identity& who, checkpointer_options options,
-                 detail::checkpointing::summary_codec functions)
-        : core_(detail::checkpointing::core::make(gossip::config_of(who), who.random(0),
-                                                  std::move(options), std::move(functions))) {}
 
     /// The same on each machine and in each release. Precondition: key_groups is not 0.
     static std::uint32_t group_of(std::string_view key, std::uint32_t key_groups) {
@@ -147,6 +142,13 @@ public:
     checkpointer_status status() const { return core_->status(); }
     std::vector<gossip::peer> members() const { return core_->members(); }
     gossip::statistics statistics() const { return core_->statistics(); }
+
+protected:
+    /// For the consumer.
+    checkpointer(const gossip::identity& who, checkpointer_options options,
+                 detail::checkpointing::summary_codec functions)
+        : core_(detail::checkpointing::core::make(gossip::config_of(who), who.random(0),
+                                                  std::move(options), std::move(functions))) {}
 
 private:
     friend detail::checkpointing::copy_access;

@@ -155,7 +155,7 @@ public:
             lost_ += gone.end - gone.first;
             note(worker_event_kind::records_lost, gone.text());
         } else {
-            return stop(contradiction::loss(now_, gone));
+            return stop(partition_failure::loss(now_, gone));
         }
         gone_to_ = end;
     }
@@ -198,14 +198,12 @@ public:
     /// The totals up to the last cut.
     const totals& state() const { return state_; }
     std::uint64_t skipped() const { return skipped_; }
-    const std::optional<contradiction>& stopped() const { return stopped_; }
+    const std::optional<partition_failure>& stopped() const { return stopped_; }
     /// What the job threw at the record that stopped the partition.
     const std::string& problem() const { return problem_; }
-    void stop(const contradiction& why) {
+    void stop(const partition_failure& why) {
         if (!stopped_) stopped_ = why;
     }
-    /// Others have seen another end of the input.
-    void stop_at_other_end() { stop(stop_reason::input_changed, now_); }
 
     /// Whether there are cuts to be taken.
     bool has_cuts() const { return !made_.empty(); }
@@ -218,7 +216,7 @@ private:
         return wire::content_hash64(std::as_bytes(std::span(record)));
     }
 
-    void stop(stop_reason why, const position& at) { stop(contradiction{why, at, {}, {}}); }
+    void stop(stop_reason why, const position& at) { stop(partition_failure{why, at, {}, {}}); }
 
     void note(worker_event_kind kind, std::string text) {
         events_.push_back({kind, number(), std::move(text), {}, {}});
@@ -337,7 +335,7 @@ private:
     bool first_;                   ///< no cut of this line was made yet
     bool checks_;                  ///< the last record before the beginning has not been seen yet
     bool closed_;                  ///< the input has ended
-    std::optional<contradiction> stopped_;
+    std::optional<partition_failure> stopped_;
     std::string problem_;
     std::vector<detail::job_checkpoint> made_;
     std::vector<worker_event> events_;

@@ -11,9 +11,9 @@
 #include "../crdt/struct.hpp"
 #include "../wire/codec.hpp"
 #include "../wire/hash.hpp"
-#include "contradiction.hpp"
 #include "dead_letter.hpp"
 #include "detail/live/value_codec.hpp"
+#include "partition_failure.hpp"
 #include "stable_cut.hpp"
 #include "step.hpp"
 #include "timestamp.hpp"
@@ -233,7 +233,7 @@ struct run_report {
     static constexpr std::string_view schema_name = "run_report";
 
     timestamp clock = start_of_time;
-    std::map<std::uint32_t, contradiction> stopped; ///< by partition
+    std::map<std::uint32_t, partition_failure> stopped; ///< by partition
 
     void write(wire::writer& w) const {
         detail::put_time(w, clock);
@@ -275,7 +275,7 @@ struct progress {
                              (offsets, put_out), (offsets, ends), (crdt::g_set<std::string>, names),
                              (crdt::g_map<place_key, crdt::max_register<place>>, places),
                              (crdt::g_map<std::string, crdt::max_register<named_base>>, bases),
-                             (crdt::g_map<track, crdt::min_register<contradiction>>, stopped),
+                             (crdt::g_map<track, crdt::min_register<partition_failure>>, stopped),
                              (input_generations, inputs), (numbers_by_line, cut_every),
                              (least_offsets, origins), (partition_reports, confirmed),
                              (shard_keys, shards), (run_reports, reports));

@@ -245,7 +245,7 @@ public:
     /// The partitions that count no further.
     std::vector<std::uint32_t> stopped() const { return core_->stopped(); }
     /// Why a partition counts no further, if it does not.
-    std::optional<contradiction> stopped(std::uint32_t p) const { return core_->stopped(p); }
+    std::optional<partition_failure> stopped(std::uint32_t p) const { return core_->stopped(p); }
     /// See expect_input.
     bool input_differs() const { return core_->input_differs(); }
     /// All inputs are counted to their ends and emitted, and all reachable workers know it.

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "../gossip/event.hpp"
-#include "contradiction.hpp"
+#include "partition_failure.hpp"
 
 #include <cstdint>
 #include <optional>
@@ -44,7 +44,7 @@ struct worker_event {
     worker_event_kind kind = worker_event_kind::gossip;
     std::uint32_t partition = 0;
     std::string text;
-    std::optional<contradiction> evidence;
+    std::optional<partition_failure> evidence;
     gossip::event from_gossip;
     bool is_worker_wide = false; ///< a warning or a wait that is about no single partition
 };

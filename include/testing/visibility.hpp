@@ -18,7 +18,6 @@ using event_id = std::size_t;
 using event_set = std::uint64_t;
 
 inline constexpr std::size_t max_own_events = 16;
-inline constexpr std::size_t max_modelled_replicas = 4;
 
 inline event_set just(event_id id) { return event_set{1} << id; }
 inline bool contains(event_set set, event_id id) { return (set >> id & 1) != 0; }

@@ -12,7 +12,7 @@
 #include <extras/file_sink.hpp>
 #include <extras/files.hpp>
 #include <extras/host.hpp>
-#include <extras/sqlite/sqlite_cells.hpp>
+#include <extras/sqlite/sqlite_lock_store.hpp>
 #include <extras/sqlite/sqlite_sink.hpp>
 #include <gossip/replica.hpp>
 #include <stream/worker.hpp>

@@ -166,7 +166,7 @@ TEST_CASE("a live job takes over the sinks of a finite one, which then fails") {
 
 TEST_CASE("the lock of a killed holder passes on with a greater token") {
     for_each_copy("locks", [](const path& folder) {
-        extras::sqlite_cells store((folder / "locks.db").string());
+        extras::sqlite_lock_store store((folder / "locks.db").string());
         const std::uint64_t token = std::stoull(store.read("token", 5s).value);
         coordination::lock next({.name = "report", .id = 2, .ttl = 60s});
         const auto asked = std::chrono::steady_clock::now();

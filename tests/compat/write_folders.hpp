@@ -78,7 +78,7 @@ inline void job(const path& folder) {
 /// Dies while it holds a lock, under which it has written its token.
 inline void locks(const path& folder) {
     std::filesystem::create_directories(folder);
-    extras::sqlite_cells store((folder / "locks.db").string());
+    extras::sqlite_lock_store store((folder / "locks.db").string());
     coordination::lock lock({.name = "report", .id = 1, .ttl = 1s});
     if (!extras::acquire(store, lock, 30s)) return;
     const auto wrote = store.write(lock.fence(), "token", std::to_string(lock.fence().token));

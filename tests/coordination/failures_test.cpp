@@ -4,7 +4,7 @@
 #include "table.hpp"
 
 #include <coordination/lock.hpp>
-#include <extras/keeper.hpp>
+#include <extras/lease_renewer.hpp>
 
 #include <chrono>
 #include <stdexcept>
@@ -53,7 +53,7 @@ TEST_CASE("a lock keeps the reason of a failed call until one succeeds") {
     CHECK(its.reason().empty());
 }
 
-TEST_CASE("what a store throws in a keeper's thread reaches the caller") {
+TEST_CASE("what a store throws in a lease_renewer's thread reaches the caller") {
     struct refusing : joinery::testing::memory_lock_store {
         static coordination::answer read(const std::string&, coordination::duration) {
             throw std::runtime_error("permission denied");
@@ -61,7 +61,7 @@ TEST_CASE("what a store throws in a keeper's thread reaches the caller") {
     };
     coordination::lock its(candidate(1));
     its.acquire();
-    const joinery::extras::keeper kept(refusing{}, its);
+    const joinery::extras::lease_renewer kept(refusing{}, its);
     const auto wait = [&] {
         for (int i = 0; i < 3000 && !kept.held(); ++i)
             std::this_thread::sleep_for(milliseconds(10));

@@ -22,12 +22,12 @@
 #include <extras/curl/curl_transport.hpp>
 #include <extras/curl/tracer.hpp>
 #include <extras/encoded_store.hpp>
-#include <extras/etcd/etcd_cells.hpp>
+#include <extras/etcd/etcd_lock_store.hpp>
 #include <extras/guarded.hpp>
 #include <extras/kafka/kafka_sink.hpp>
 #include <extras/nats/nats_source.hpp>
 #include <extras/postgres/postgres.hpp>
-#include <extras/postgres/postgres_cells.hpp>
+#include <extras/postgres/postgres_lock_store.hpp>
 #include <extras/postgres/postgres_queue.hpp>
 #include <extras/redis/redis.hpp>
 #include <extras/redis/redis_queue.hpp>
@@ -37,7 +37,7 @@
 #include <extras/sodium/audit_log.hpp>
 #include <extras/sodium/sodium_keys.hpp>
 #include <extras/sqlite/sqlite.hpp>
-#include <extras/sqlite/sqlite_cells.hpp>
+#include <extras/sqlite/sqlite_lock_store.hpp>
 #include <extras/zstd/zstd_compressor.hpp>
 #include <testing/key_value_suite.hpp>
 
@@ -86,14 +86,14 @@ void check_lock(auto store) {
 TEST_CASE("SQLite keeps values and locks") {
     const scratch folder;
     check_store([&] { return std::make_unique<extras::sqlite>(folder.path() / "values"); });
-    check_lock(extras::sqlite_cells(folder.path() / "locks"));
+    check_lock(extras::sqlite_lock_store(folder.path() / "locks"));
 }
 
 TEST_CASE("PostgreSQL keeps values, locks and a queue") {
     if (!has_postgres()) return;
     const postgres_server server;
     check_store([&] { return std::make_unique<extras::postgres>(server.where()); });
-    check_lock(extras::postgres_cells(server.where()));
+    check_lock(extras::postgres_lock_store(server.where()));
     extras::postgres db(server.where());
     extras::postgres_queue jobs(db, "jobs", {.timeout = ample});
     check_queue(jobs);
@@ -122,9 +122,9 @@ TEST_CASE("S3 keeps values") {
 TEST_CASE("etcd keeps locks, over either transport") {
     if (!has_etcd()) return;
     const etcd_server server;
-    check_lock(extras::etcd_cells(server.where()));
-    extras::etcd_cells over_curl({"http://" + server.where()[0]},
-                                 {.transport = extras::curl_transport()});
+    check_lock(extras::etcd_lock_store(server.where()));
+    extras::etcd_lock_store over_curl({"http://" + server.where()[0]},
+                                      {.transport = extras::curl_transport()});
     CHECK(over_curl.read("page", ample).value == "1");
 }
 

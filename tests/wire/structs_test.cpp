@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Structs as programs really write them: with many fields, inside each other, and with none.
+#include <wire/detail/shared/schema_hash.hpp>
+
 #include <doctest/doctest.h>
 
 #include <boost/hana/adapt_struct.hpp>

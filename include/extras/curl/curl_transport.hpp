@@ -142,7 +142,7 @@ private:
 
 } // namespace detail
 
-/// TLS and client certificates for etcd_cells, as etcd_options::transport. Link libcurl, 7.66 or
+/// TLS and client certificates for etcd_lock_store, as etcd_options::transport. Link libcurl, 7.66 or
 /// newer. An address without a scheme means https.
 class curl_transport {
 public:

@@ -57,7 +57,6 @@ public:
         waiting_ = offsets;
         advance(0);
     }
-    std::string group_name() const override { return group_; }
     /// Each new cause once.
     std::optional<std::string> poll_warning() override {
         advance(0);
@@ -70,6 +69,8 @@ public:
 private:
     using partition_list =
         detail::kafka_owned<rd_kafka_topic_partition_list_t, rd_kafka_topic_partition_list_destroy>;
+
+    std::string group_name() const override { return group_; }
 
     partition_list list_of(const std::map<std::uint32_t, std::uint64_t>& offsets) const {
         partition_list made(rd_kafka_topic_partition_list_new(1));

@@ -104,7 +104,7 @@ public:
         }
     }
 
-    std::optional<stream::contradiction> stopped() const { return worker_->stopped(0); }
+    std::optional<stream::partition_failure> stopped() const { return worker_->stopped(0); }
     /// The marks that a new owner would replay.
     std::size_t marks_with_records() const {
         const auto key = stream::live_key::read(sink_.read_key({0}));

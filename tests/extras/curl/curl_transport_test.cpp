@@ -9,7 +9,7 @@
 #include <coordination/lock.hpp>
 #include <extras/advance.hpp>
 #include <extras/curl/curl_transport.hpp>
-#include <extras/etcd/etcd_cells.hpp>
+#include <extras/etcd/etcd_lock_store.hpp>
 
 #include <chrono>
 #include <csignal>
@@ -89,11 +89,11 @@ struct secured {
                 ->post("/v3/auth/" + path, body, std::chrono::steady_clock::now() + ample);
         REQUIRE_MESSAGE(got.status == 200, got.body, got.error);
     }
-    extras::etcd_cells open(const extras::curl_options& tls, std::string user = "app",
-                            std::string secret = password) const {
+    extras::etcd_lock_store open(const extras::curl_options& tls, std::string user = "app",
+                                 std::string secret = password) const {
         return {server.where(), {extras::curl_transport(tls), std::move(user), std::move(secret)}};
     }
-    extras::etcd_cells open() const { return open(keys.of("client")); }
+    extras::etcd_lock_store open() const { return open(keys.of("client")); }
 };
 secured& its() {
     static secured made;
@@ -103,7 +103,7 @@ bool has_server() {
     return extras_test::has_etcd() && joinery_test::has_program("/usr/bin/openssl");
 }
 /// A TLS alert can be lost to the reset that follows it, so this retries as a lock does.
-void check_throws(extras::etcd_cells store, const std::string& words, const char* key = "a") {
+void check_throws(extras::etcd_lock_store store, const std::string& words, const char* key = "a") {
     std::string said;
     try {
         for (int i = 0; i < 50; ++i) said = "not thrown: " + store.read(key, ample).reason;
@@ -164,9 +164,9 @@ TEST_CASE("wrong credentials and certificates throw with their reason") {
     auto distrusting = keys.of("client");
     distrusting.ca_file = keys.file("stranger.pem");
     check_throws(its().open(distrusting), "certificate");
-    CHECK_THROWS_AS(extras::etcd_cells({"https://" + its().server.where().front()}),
+    CHECK_THROWS_AS(extras::etcd_lock_store({"https://" + its().server.where().front()}),
                     std::invalid_argument);
-    CHECK_THROWS_AS(extras::etcd_cells({"file:///a"}, {extras::curl_transport()}),
+    CHECK_THROWS_AS(extras::etcd_lock_store({"file:///a"}, {extras::curl_transport()}),
                     std::invalid_argument);
 }
 
@@ -200,8 +200,8 @@ TEST_CASE("libcurl does not repeat a write whose answer is lost") {
     const std::string address = extras_test::own_address();
     extras_test::dropping_proxy proxy(
         address, static_cast<std::uint16_t>(std::stoi(at.substr(address.size() + 1))));
-    extras::etcd_cells store({"http://" + address + ":" + std::to_string(proxy.port())},
-                             {extras::curl_transport()});
+    extras::etcd_lock_store store({"http://" + address + ":" + std::to_string(proxy.port())},
+                                  {extras::curl_transport()});
     REQUIRE(coordination_test::wait_for(
         [&] { return store.read("a", seconds(1)).what == outcome::done; }));
     proxy.drop_next();

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// postgres_cells under what operators do: upgrades, poolers, roles, outages and restores.
+// postgres_lock_store under what operators do: upgrades, poolers, roles, outages and restores.
 #include <doctest/doctest.h>
 
 #include "../support/dropping_proxy.hpp"
@@ -9,7 +9,7 @@
 
 #include <coordination/lock.hpp>
 #include <extras/advance.hpp>
-#include <extras/postgres/postgres_cells.hpp>
+#include <extras/postgres/postgres_lock_store.hpp>
 
 #include <arpa/inet.h>
 #include <chrono>
@@ -27,7 +27,7 @@ namespace coordination = joinery::coordination;
 namespace extras = joinery::extras;
 using namespace std::chrono_literals;
 using coordination::outcome;
-using extras::postgres_cells;
+using extras::postgres_lock_store;
 using extras_test::postgres_server;
 
 namespace {
@@ -42,9 +42,9 @@ std::string sql(const std::string& where, const std::string& text) {
     REQUIRE_MESSAGE(error.empty(), error);
     return PQntuples(made.get()) == 0 ? "" : PQgetvalue(made.get(), 0, 0);
 }
-postgres_cells open(const std::string& where) {
+postgres_lock_store open(const std::string& where) {
     sql(where, "SELECT 1");
-    return postgres_cells(where);
+    return postgres_lock_store(where);
 }
 /// An empty database in the server that the tests share.
 std::string database(const std::string& name) {
@@ -60,12 +60,12 @@ void configure(const std::string& where, const std::string& name, const std::str
 coordination::lock new_lock() {
     return coordination::lock({.name = "lock", .id = extras::new_id(), .ttl = 60s});
 }
-coordination::fence hold(postgres_cells& store) {
+coordination::fence hold(postgres_lock_store& store) {
     auto lock = new_lock();
     REQUIRE(extras::acquire(store, lock, 20s));
     return lock.fence();
 }
-coordination::answer put(postgres_cells& store, const std::string& name,
+coordination::answer put(postgres_lock_store& store, const std::string& name,
                          coordination::duration within = 10s) {
     return store.compare_and_set(name, store.read(name, 10s).version, "x", within);
 }
@@ -212,10 +212,10 @@ TEST_CASE("the schema is an option, and its name stays text") {
     const auto where = database("named");
     auto usual = open(where);
     sql(where, R"(CREATE SCHEMA "a'b""; $$ \c")");
-    postgres_cells other(where, {.schema = R"(a'b"; $$ \c)"});
+    postgres_lock_store other(where, {.schema = R"(a'b"; $$ \c)"});
     CHECK(put(other, "x").what == outcome::done);
     CHECK(usual.read("x", 10s).value.empty());
-    CHECK_THROWS_AS(postgres_cells(where, {.schema = "absent"}), std::runtime_error);
+    CHECK_THROWS_AS(postgres_lock_store(where, {.schema = "absent"}), std::runtime_error);
 }
 
 TEST_CASE("behind PgBouncer a granted lock survives a crash, and writes need no "
@@ -246,13 +246,14 @@ TEST_CASE("a silent host is passed over, also by calls shorter than its timeout"
     const silent_host silent;
     const auto hosts = " host=" + extras_test::own_address() + "," + extras_test::own_address();
     const auto port = sql(where, "SHOW port");
-    postgres_cells store(where + hosts + " connect_timeout=2 port=" + silent.port() + "," + port);
+    postgres_lock_store store(where + hosts + " connect_timeout=2 port=" + silent.port() + "," +
+                              port);
     CHECK(put(store, "x").what == outcome::done);
 
     postgres_server first;
     sql(first.where(), "CREATE DATABASE hosts");
-    postgres_cells moving(where + hosts + "," + extras_test::own_address() +
-                          " port=" + first.port() + "," + silent.port() + "," + port);
+    postgres_lock_store moving(where + hosts + "," + extras_test::own_address() +
+                               " port=" + first.port() + "," + silent.port() + "," + port);
     first.kill();
     CHECK(eventually([&] { return moving.read("x", 200ms).value == "x"; }));
 }
@@ -260,7 +261,7 @@ TEST_CASE("a silent host is passed over, also by calls shorter than its timeout"
 TEST_CASE("while the synchronous standby is away nothing is granted and no backends pile up") {
     if (!extras_test::has_postgres()) return;
     const postgres_server server;
-    std::vector<postgres_cells> users;
+    std::vector<postgres_lock_store> users;
     for (int i = 0; i < 3; ++i) users.push_back(open(server.where()));
     const auto before = put(users[0], "x");
     configure(server.where(), "synchronous_standby_names", "away");
@@ -378,7 +379,7 @@ TEST_CASE("a missing right and a wrong password throw, and no message has the pa
     sql(where, "SELECT pg_reload_conf()");
     std::string said;
     CHECK(eventually([&] {
-        said = thrown_by([&] { postgres_cells(where + " user=reader password=sesame2"); });
+        said = thrown_by([&] { postgres_lock_store(where + " user=reader password=sesame2"); });
         return has(said, "password authentication failed");
     }));
     auto store = open(where + " user=reader password=sesame");
@@ -388,8 +389,8 @@ TEST_CASE("a missing right and a wrong password throw, and no message has the pa
     PQclear(PQexec(store.connection(), "SELECT pg_terminate_backend(pg_backend_pid())"));
     CHECK(has(thrown_by([&] { store.read("x", 10s); }), "password authentication failed"));
     const auto own = extras_test::own_address();
-    said += thrown_by([&] { postgres_cells{"postgres://u:sesame%zz@" + own}; });
-    said += thrown_by([&] { postgres_cells{"postgres://" + own + ":sesame/x@" + own}; });
+    said += thrown_by([&] { postgres_lock_store{"postgres://u:sesame%zz@" + own}; });
+    said += thrown_by([&] { postgres_lock_store{"postgres://" + own + ":sesame/x@" + own}; });
     CHECK(!has(said, "nothing"));
     CHECK_MESSAGE(!has(said, "sesame"), said);
 }

@@ -62,7 +62,7 @@ struct recording : Base {
         int partition = 0, counted = 9, stable = 0, put_out = 0;
         const int* end = nullptr;
         const crdt::replica_id* run = nullptr;
-        const stream::contradiction* stopped = nullptr;
+        const stream::partition_failure* stopped = nullptr;
     };
 
     names seen;

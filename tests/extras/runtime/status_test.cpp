@@ -50,7 +50,7 @@ struct counting_component : component {
         first.run = crdt::replica_id::of("bert", 1);
         stream::partition_status second{.partition = 1};
         second.run = self();
-        second.stopped = stream::contradiction{stream::stop_reason::bad_record, {8, 7}, {}, {}};
+        second.stopped = stream::partition_failure{stream::stop_reason::bad_record, {8, 7}, {}, {}};
         stream::partition_status third{.partition = 2};
         third.run = crdt::replica_id::of("a stranger", 1);
         return {first, second, third};

@@ -13,7 +13,7 @@
 
 #include <crdt/or_set.hpp>
 #include <extras/curl/tracer.hpp>
-#include <extras/etcd/etcd_cells.hpp>
+#include <extras/etcd/etcd_lock_store.hpp>
 #include <extras/postgres/postgres.hpp>
 #include <extras/postgres/postgres_queue.hpp>
 #include <extras/postgres/postgres_sink.hpp>
@@ -260,7 +260,7 @@ TEST_CASE("etcd: a value fills a slow link, and short watches see a change") {
     // Under sanitizers, parsing a reply takes as long as its transfer would at the usual rate.
     constexpr std::size_t rate = slow_rate / 16;
     const slow_proxy link(server.where().front(), rate);
-    extras::etcd_cells near(server.where()), far({link.address()});
+    extras::etcd_lock_store near(server.where()), far({link.address()});
     REQUIRE(eventually([&] { return near.read("key", 1s).what == outcome::done; }));
 
     std::uint64_t version = near.compare_and_set("key", 0, "old", 60s).version;

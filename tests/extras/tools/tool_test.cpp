@@ -479,7 +479,7 @@ TEST_CASE("every type of stream/ is shown in its own terms") {
     };
     has_members(progress(), frontier(), offset_filter(), member_time(), certificate(), plan(),
                 submission(), increment(), group_root(), track(), position(), line(), step_key(),
-                stable_cut(), contradiction(), claim(), worker_word(), claim_key(), place_key(),
+                stable_cut(), partition_failure(), claim(), worker_word(), claim_key(), place_key(),
                 place(), named_base(), partition_report(), shard_key(), run_report(),
                 stream::detail::offset_ranges(1, 2), contribution<sum>(), source_keyed<sum>(),
                 accumulator<crdt::g_counter>("in"), count(), stream::min(), stream::max(),

@@ -179,7 +179,7 @@ private:
         crdt::detail::causal_access::live(x).for_each([&](const crdt::dot& d, const auto& view) {
             live.add(d);
             fact made{path, "present", d.replica, 0, d.counter};
-            if constexpr (requires { typename Causal::presence_keeper; })
+            if constexpr (Causal::schema_name == "presence")
                 describe_slot(*view.below.payload, made);
             else
                 describe(view, made);

@@ -54,12 +54,12 @@ struct job_bases {
             if (!key || !is_live(key->line))
                 throw std::runtime_error(partition + " has no key of a live job in the sink");
             for (stream::stable_cut at = key->base; at.offset != 0;) {
-                const std::string name = stream::checkpoint_record(at);
+                const std::string name = stream::detail::checkpoint_record(at);
                 std::string why;
                 auto& its = found[name] = std::move(known[name]);
                 if (its.empty()) its = read({slot.index(), key->base_line, at}, why);
                 if (its.empty()) missing = why.insert(0, partition + " lacks a checkpoint");
-                at = stream::checkpoint_before(its);
+                at = stream::detail::checkpoint_before(its);
             }
         }
         return missing;
@@ -71,7 +71,7 @@ struct job_bases {
         std::string ignored;
         for (const std::string& name : names_in_folders()) {
             const auto bytes = read_copy(name, ignored);
-            roots[stream::checkpoint_origin(bytes)] = wire::content_digest(bytes);
+            roots[stream::detail::checkpoint_origin(bytes)] = wire::content_digest(bytes);
         }
         const auto archived = archive ? ask_archive(*archive, {}) : stream::archive_request{};
         std::vector<std::uint32_t> lacking;
@@ -112,10 +112,11 @@ private:
     bool add_chain(stream::archive_object last) {
         decltype(found) chain;
         std::string ignored;
-        while (last.at.offset != 0 && !found.contains(stream::checkpoint_record(last.at))) {
-            const auto& bytes = chain[stream::checkpoint_record(last.at)] = read(last, ignored);
+        while (last.at.offset != 0 && !found.contains(stream::detail::checkpoint_record(last.at))) {
+            const auto& bytes = chain[stream::detail::checkpoint_record(last.at)] =
+                read(last, ignored);
             if (bytes.empty()) return false;
-            last.at = stream::checkpoint_before(bytes);
+            last.at = stream::detail::checkpoint_before(bytes);
         }
         found.merge(chain);
         return true;
@@ -128,7 +129,7 @@ private:
                 const std::string file = read_file(path);
                 storage::stored_record one{name, {byte_view(file).begin(), byte_view(file).end()}};
                 record_frames().read(how, one);
-                if (stream::checkpoint_record({0, wire::content_digest(one.bytes)}) == name)
+                if (stream::detail::checkpoint_record({0, wire::content_digest(one.bytes)}) == name)
                     return std::move(one.bytes);
                 why += "; " + path + " is damaged";
             } catch (const std::runtime_error& wrong) {
@@ -138,7 +139,7 @@ private:
         return {};
     }
     std::vector<std::byte> read(const stream::archive_object& which, std::string& why) const {
-        auto copy = read_copy(stream::checkpoint_record(which.at), why);
+        auto copy = read_copy(stream::detail::checkpoint_record(which.at), why);
         if (!copy.empty() || !archive) return copy;
         auto answer = ask_archive(*archive, {stream::archive_request::kind::get, which});
         why += "; " + answer.problem;

@@ -200,7 +200,7 @@ inline void show(terms& to, const stream::step_key& x) {
 inline void show(terms& to, const stream::stable_cut& x) {
     to.object("offset", x.offset, "root", x.root);
 }
-inline void show(terms& to, const stream::contradiction& x) {
+inline void show(terms& to, const stream::partition_failure& x) {
     to.object("why", x.why, "at", x.at, "one", x.one, "other", x.other);
 }
 inline void show(terms& to, const stream::claim& x) {

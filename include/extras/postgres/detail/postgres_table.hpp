@@ -65,7 +65,7 @@ private:
             schemas += (row == 0 ? "" : ", ") + text_at(all, row, 0);
         }
         throw std::runtime_error("several schemas have a table joinery_cells (" + schemas +
-                                 "): choose one by postgres_cells::options::schema");
+                                 "): choose one by postgres_lock_store::options::schema");
     }
     // Under a lock, or two roles that start at the same time would each make one.
     static postgres_table make(postgres_session& session, const std::string& wanted,

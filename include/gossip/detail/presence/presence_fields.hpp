@@ -11,13 +11,27 @@
 #include <stdexcept>
 #include <tuple>
 #include <type_traits>
+#include <utility>
+
+namespace joinery::gossip {
+template <class K, class V>
+class presence;
+}
 
 namespace joinery::gossip::detail {
 
 class engine_core;
+template <class Field>
+class presence_keeper;
+
+/// Only declared. It also takes a class that derives from a presence.
+template <class K, class V>
+presence_keeper<presence<K, V>> keeper_for(const presence<K, V>& field);
+template <class T>
+using keeper_type = decltype(detail::keeper_for(std::declval<const T&>()));
 
 template <class T>
-concept presence_field = requires { typename T::presence_keeper; };
+concept presence_field = requires { typename keeper_type<T>; };
 
 template <class State, class Select>
 using selected_field = std::remove_cvref_t<std::invoke_result_t<const Select&, const State&>>;
@@ -40,7 +54,7 @@ struct keepers {
 };
 template <presence_field T>
 struct keepers<T> {
-    typename T::presence_keeper keeper;
+    keeper_type<T> keeper;
     static void for_each(auto& self, auto outer, auto& f) { f(self.keeper, outer); }
 };
 template <class T, class Fields>
@@ -138,7 +152,7 @@ private:
     }
     template <class Self, class Select>
     static auto& find(Self& self, const Select& select, const State& state) {
-        using keeper = typename selected_field<State, Select>::presence_keeper;
+        using keeper = keeper_type<selected_field<State, Select>>;
         std::conditional_t<std::is_const_v<Self>, const keeper, keeper>* found = nullptr;
         with_selected(self, select, state, [&](auto& its, auto) { found = &its; });
         return *found;

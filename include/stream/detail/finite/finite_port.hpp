@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../contradiction.hpp"
+#include "../../partition_failure.hpp"
 #include "../../step.hpp"
 #include "../../track.hpp"
 #include "../../worker_event.hpp"

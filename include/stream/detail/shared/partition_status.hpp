@@ -2,7 +2,7 @@
 #pragma once
 
 #include "../../../crdt/replica_id.hpp"
-#include "../../contradiction.hpp"
+#include "../../partition_failure.hpp"
 
 #include <cstdint>
 #include <optional>
@@ -17,7 +17,7 @@ struct partition_status {
     std::uint64_t put_out = 0;
     std::optional<std::uint64_t> end = {};    ///< of the input, once it is known
     std::optional<crdt::replica_id> run = {}; ///< who counts it, if this worker knows
-    std::optional<contradiction> stopped = {};
+    std::optional<partition_failure> stopped = {};
 
     // Known to the worker that counts it:
     std::optional<std::uint64_t> lag = {}; ///< offsets, if the source has end_offset

@@ -27,18 +27,20 @@ inline bool is_worker_record(std::string_view name) {
     return stem == "disk" || stem == "progress" || detail::root_in(name).has_value();
 }
 
+namespace detail {
+
 /// The name of a checkpoint's record, whose bytes have the root as their content digest.
-inline std::string checkpoint_record(const stable_cut& at) { return detail::record_of(at.root); }
+inline std::string checkpoint_record(const stable_cut& at) { return record_of(at.root); }
 
 /// The checkpoint that the one with these bytes needs to be restored; offset 0 if there is none.
 inline stable_cut checkpoint_before(std::vector<std::byte> bytes) {
-    const auto found = detail::job_checkpoint::read(std::move(bytes));
+    const auto found = job_checkpoint::read(std::move(bytes));
     return found && !found->has_image() ? found->head().before : stable_cut{};
 }
 
 /// The track of a live job's checkpoint, and the root in the key whose last mark has made it.
 inline std::pair<track, wire::digest> checkpoint_origin(std::vector<std::byte> bytes) {
-    const auto found = detail::job_checkpoint::read(std::move(bytes));
+    const auto found = job_checkpoint::read(std::move(bytes));
     if (!found) return {};
     wire::reader r(found->has_image() ? found->image() : found->increment());
     position{}.read(r);
@@ -46,6 +48,8 @@ inline std::pair<track, wire::digest> checkpoint_origin(std::vector<std::byte> b
     root.read(r);
     return {found->head().track, root};
 }
+
+} // namespace detail
 
 /// What a worker would find in its records, read without starting one.
 ///

@@ -59,9 +59,9 @@ public:
 
     /// From now on a message with a null value is handed out unparsed, instead of being dropped.
     void keep_tombstones() { keeps_tombstones_ = true; }
-    /// The headers that the last record had before it was parsed.
-    std::span<const stream::header> source_headers(std::uint32_t p) {
-        return reader_of(p).source_headers;
+    /// The headers that the last record had before it was parsed. For the consumer.
+    friend std::span<const stream::header> unparsed_headers(formatted& of, std::uint32_t p) {
+        return of.reader_of(p).source_headers;
     }
 
     std::uint32_t partitions() const { return source_.partitions(); }

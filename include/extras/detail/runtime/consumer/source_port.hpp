@@ -90,7 +90,7 @@ class source_ref : public source_port {
     };
     static constexpr bool is_format = requires(Source& it) {
         it.keep_tombstones();
-        { it.source_headers(0U) } -> std::same_as<std::span<const stream::header>>;
+        { unparsed_headers(it, 0U) } -> std::same_as<std::span<const stream::header>>;
     };
     static_assert(pushes || stream::live_source<Source>,
                   "a consumer reads a live_source or a pushed_source");
@@ -190,7 +190,7 @@ public:
     }
     std::span<const stream::header> source_headers([[maybe_unused]] std::uint32_t p,
                                                    const stream::message& record) override {
-        if constexpr (is_format) return source_.source_headers(p);
+        if constexpr (is_format) return unparsed_headers(source_, p);
         return has_files ? std::span<const stream::header>() : record.headers;
     }
 

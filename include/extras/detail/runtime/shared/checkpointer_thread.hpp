@@ -37,7 +37,9 @@ public:
 /// A checkpointer as /status and /metrics see it. /readyz does not see these further problems.
 template <class Checkpointer>
 struct with_problems : Checkpointer {
-    using Checkpointer::Checkpointer;
+    with_problems(const gossip::identity& who, stream::checkpointer_options options,
+                  stream::detail::checkpointing::summary_codec codec)
+        : Checkpointer(who, std::move(options), std::move(codec)) {}
 
     std::vector<processor_problem> processor_problems;
 

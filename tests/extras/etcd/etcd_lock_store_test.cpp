@@ -7,7 +7,7 @@
 #include "etcd_server.hpp"
 
 #include <extras/detail/system/http_client.hpp>
-#include <extras/etcd/etcd_cells.hpp>
+#include <extras/etcd/etcd_lock_store.hpp>
 
 #include <chrono>
 #include <csignal>
@@ -22,7 +22,7 @@
 #include <utility>
 #include <vector>
 
-namespace etcd_cells_test {
+namespace etcd_lock_store_test {
 
 namespace coordination = joinery::coordination;
 namespace extras = joinery::extras;
@@ -43,7 +43,7 @@ struct engine {
         });
         REQUIRE_MESSAGE(is_ready, server.log());
     }
-    extras::etcd_cells open() const { return extras::etcd_cells(server.where()); }
+    extras::etcd_lock_store open() const { return extras::etcd_lock_store(server.where()); }
 };
 // One server for most tests, which use different cells.
 engine& its() {
@@ -106,7 +106,7 @@ TEST_CASE("a lock whose answer is lost is found again") {
     extras_test::dropping_proxy proxy(extras_test::own_address(), 2379);
     struct {
         std::string where;
-        extras::etcd_cells open() const { return extras::etcd_cells({where}); }
+        extras::etcd_lock_store open() const { return extras::etcd_lock_store({where}); }
     } through{extras_test::own_address() + ":" + std::to_string(proxy.port())};
     coordination_test::lost_answers_are_recovered(its(), through, proxy);
 }
@@ -239,7 +239,7 @@ TEST_CASE("reads, writes, watches and locks work behind HAProxy") {
                             << at << "\n server one " << its().server.where().front() << "\n";
     const extras_test::child proxy({program, "-db", "-n", "100", "-f", settings},
                                    folder.path() / "log");
-    extras::etcd_cells through({at});
+    extras::etcd_lock_store through({at});
     REQUIRE_MESSAGE(coordination_test::wait_for(
                         [&] { return through.read("ready", ample).what == outcome::done; }),
                     proxy.output());
@@ -260,7 +260,8 @@ TEST_CASE("what no retry can mend throws with etcd's words") {
     if (!extras_test::has_etcd()) return;
     const engine small(1, {"--quota-backend-bytes=2000000"});
     auto store = small.open();
-    CHECK(has(thrown_by([&] { extras::etcd_cells({"127.0.0.1"}).read("a", ample); }), "no port"));
+    CHECK(has(thrown_by([&] { extras::etcd_lock_store({"127.0.0.1"}).read("a", ample); }),
+              "no port"));
     // Under sanitizers, encoding such a value takes seconds of the timeout.
     const auto write = [&](std::size_t size) {
         store.compare_and_set("a", 0, std::string(size, 'x'), seconds(120));
@@ -278,7 +279,7 @@ TEST_CASE("what no retry can mend throws with etcd's words") {
 }
 
 TEST_CASE("the reason of an outage reaches the caller of acquire") {
-    extras::etcd_cells store({"http://" + extras_test::own_address() + ":2377"});
+    extras::etcd_lock_store store({"http://" + extras_test::own_address() + ":2377"});
     coordination::lock lock(coordination_test::one("outage", seconds(30)));
     CHECK_FALSE(extras::acquire(store, lock, std::chrono::milliseconds(50)));
     CHECK(has(lock.reason(), ":2377: Connection refused"));
@@ -311,4 +312,4 @@ TEST_CASE("signals do not end calls, and deadlines hold") {
     CHECK(took < ample);
 }
 
-} // namespace etcd_cells_test
+} // namespace etcd_lock_store_test

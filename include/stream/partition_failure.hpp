@@ -33,8 +33,8 @@ struct missing_range {
     friend bool operator==(const missing_range&, const missing_range&) = default;
 };
 
-/// Why and where a partition has stopped. New code calls it partition_failure.
-struct contradiction {
+/// Why and where a partition has stopped.
+struct partition_failure {
     static constexpr std::string_view schema_name = "contradiction";
 
     stop_reason why = stop_reason::two_results;
@@ -44,7 +44,7 @@ struct contradiction {
 
     /// The failure for records that were removed before they were read. Stored jobs have it as
     /// input_changed, with the range of offsets in `one`.
-    static contradiction loss(const position& after, const missing_range& gone) {
+    static partition_failure loss(const position& after, const missing_range& gone) {
         return {stop_reason::input_changed, after, {gone.first, gone.end}, {}};
     }
     /// What was removed from the input before it was counted, if that is the reason.
@@ -69,8 +69,7 @@ struct contradiction {
         other.read(r);
     }
 
-    friend auto operator<=>(const contradiction&, const contradiction&) = default;
+    friend auto operator<=>(const partition_failure&, const partition_failure&) = default;
 };
-using partition_failure = contradiction;
 
 } // namespace joinery::stream

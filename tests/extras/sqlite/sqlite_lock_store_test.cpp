@@ -5,7 +5,7 @@
 #include "../support/scratch.hpp"
 
 #include <coordination/once.hpp>
-#include <extras/sqlite/sqlite_cells.hpp>
+#include <extras/sqlite/sqlite_lock_store.hpp>
 
 #include <chrono>
 #include <ctime>
@@ -27,7 +27,7 @@ extern "C" int clock_gettime(clockid_t which, timespec* now) noexcept {
     return result;
 }
 
-namespace sqlite_cells_test {
+namespace sqlite_lock_store_test {
 
 namespace coordination = joinery::coordination;
 namespace extras = joinery::extras;
@@ -37,7 +37,9 @@ namespace {
 
 struct engine {
     extras_test::scratch folder;
-    extras::sqlite_cells open() const { return extras::sqlite_cells(folder.path() / "cells.db"); }
+    extras::sqlite_lock_store open() const {
+        return extras::sqlite_lock_store(folder.path() / "cells.db");
+    }
 };
 
 } // namespace
@@ -106,8 +108,8 @@ TEST_CASE("rows are written with the fence of a holder, or not at all") {
 TEST_CASE("what would let two hold at once, or nobody, is refused") {
     const engine its;
     auto store = its.open();
-    CHECK_THROWS_AS(extras::sqlite_cells(""), std::invalid_argument);
-    CHECK_THROWS_AS(extras::sqlite_cells(":memory:"), std::invalid_argument);
+    CHECK_THROWS_AS(extras::sqlite_lock_store(""), std::invalid_argument);
+    CHECK_THROWS_AS(extras::sqlite_lock_store(":memory:"), std::invalid_argument);
     using std::chrono::milliseconds;
     for (const milliseconds ttl : {milliseconds(0), milliseconds(-1), milliseconds(1LL << 42)})
         CHECK_THROWS_AS(coordination::lock(coordination_test::one("one", ttl)),
@@ -168,13 +170,13 @@ TEST_CASE("a connection refuses once its file is deleted or its folder renamed")
     const auto inside = folder.path() / "locks";
     const std::chrono::seconds within(10);
     std::filesystem::create_directory(inside);
-    extras::sqlite_cells store((inside / "db").string());
+    extras::sqlite_lock_store store((inside / "db").string());
     coordination::lock lock(coordination_test::one("moved", std::chrono::seconds(60)));
     REQUIRE(extras::acquire(store, lock, within));
     SUBCASE("deleted") { std::filesystem::remove_all(inside); }
     SUBCASE("renamed") { std::filesystem::rename(inside, folder.path() / "old"); }
     std::filesystem::create_directory(inside);
-    const extras::sqlite_cells next((inside / "db").string());
+    const extras::sqlite_lock_store next((inside / "db").string());
     CHECK_THROWS_AS(store.read("any", within), std::runtime_error);
     CHECK_THROWS_AS(store.compare_and_set("any", 0, "", within), std::runtime_error);
     CHECK_THROWS_AS(store.write(lock.fence(), "data", ""), std::runtime_error);
@@ -226,4 +228,4 @@ TEST_CASE("a busy database is the reason of an answer, and a read-only one throw
     CHECK_THROWS_AS(store.compare_and_set("x", 0, "", {}), std::runtime_error);
 }
 
-} // namespace sqlite_cells_test
+} // namespace sqlite_lock_store_test

@@ -6,7 +6,7 @@
 #include "postgres_server.hpp"
 
 #include <coordination/once.hpp>
-#include <extras/postgres/postgres_cells.hpp>
+#include <extras/postgres/postgres_lock_store.hpp>
 
 #include <chrono>
 #include <csignal>
@@ -17,7 +17,7 @@
 #include <string>
 #include <thread>
 
-namespace postgres_cells_test {
+namespace postgres_lock_store_test {
 
 namespace coordination = joinery::coordination;
 namespace extras = joinery::extras;
@@ -28,10 +28,10 @@ namespace {
 struct engine {
     extras_test::postgres_server server;
     explicit engine(const extras_test::postgres_server* primary = nullptr) : server(primary) {}
-    extras::postgres_cells open() const {
+    extras::postgres_lock_store open() const {
         for (int tries = 0;; ++tries) {
             try {
-                return extras::postgres_cells(server.where());
+                return extras::postgres_lock_store(server.where());
             } catch (const std::runtime_error& failed) {
                 if (tries == 1000) FAIL(failed.what(), server.log());
                 std::this_thread::sleep_for(std::chrono::milliseconds(20));
@@ -60,7 +60,7 @@ TEST_CASE("a lock whose answer is lost is found again") {
     extras_test::dropping_proxy proxy(extras_test::own_address(), port);
     struct {
         std::string where;
-        extras::postgres_cells open() const { return extras::postgres_cells(where); }
+        extras::postgres_lock_store open() const { return extras::postgres_lock_store(where); }
     } through{its().server.where() + " port=" + std::to_string(proxy.port())};
     coordination_test::lost_answers_are_recovered(its(), through, proxy);
 }
@@ -109,7 +109,7 @@ TEST_CASE("an ordinary user needs no right but that to the table") {
     auto store = its().open();
     for (const char* text : {"CREATE ROLE plain LOGIN", "GRANT ALL ON joinery_cells TO plain"})
         PQclear(PQexec(store.connection(), text));
-    extras::postgres_cells plain(its().server.where() + " user=plain");
+    extras::postgres_lock_store plain(its().server.where() + " user=plain");
     coordination::lock lock(coordination_test::one("plain", std::chrono::seconds(10)));
     REQUIRE(extras::acquire(plain, lock, std::chrono::seconds(5)));
     CHECK(plain.write(lock.fence(), "data of plain", "").what == outcome::done);
@@ -232,4 +232,4 @@ TEST_CASE("a large value for a stopped server does not block past the deadline")
     CHECK(call.get().what == outcome::unknown);
 }
 
-} // namespace postgres_cells_test
+} // namespace postgres_lock_store_test

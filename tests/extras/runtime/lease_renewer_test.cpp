@@ -15,7 +15,7 @@
 #include <thread>
 #include <utility>
 
-namespace keeper_test {
+namespace lease_renewer_test {
 
 namespace coordination = joinery::coordination;
 namespace extras = joinery::extras;
@@ -27,7 +27,7 @@ using std::chrono::seconds;
 TEST_CASE("a lock is kept while its holder works for five leases, and then released") {
     const extras_test::scratch folder;
     const std::string file = folder.path() / "cells.db";
-    extras::sqlite_cells store(file);
+    extras::sqlite_lock_store store(file);
     coordination::lock lock(one("work", milliseconds(600)));
     coordination::lock next(one("work", milliseconds(600)));
     REQUIRE(extras::acquire(store, lock, seconds(5)));
@@ -41,16 +41,16 @@ TEST_CASE("a lock is kept while its holder works for five leases, and then relea
     CHECK(extras::acquire(store, next, milliseconds(500)));
 }
 
-TEST_CASE("a leader's keeper stands for it until it leads") {
+TEST_CASE("a leader's lease_renewer stands for it until it leads") {
     const extras_test::scratch folder;
     const std::string file = folder.path() / "cells.db";
     const auto candidate = [&] { return coordination::election(one("office", milliseconds(600))); };
-    extras::keeper next(extras::sqlite_cells(file), candidate());
+    extras::lease_renewer next(extras::sqlite_lock_store(file), candidate());
     REQUIRE(coordination_test::wait_for([&] { return next.held(); }));
-    extras::keeper third(extras::sqlite_cells(file), candidate());
+    extras::lease_renewer third(extras::sqlite_lock_store(file), candidate());
     std::this_thread::sleep_for(milliseconds(1500));
     CHECK(next.held());
     CHECK_FALSE(third.held());
 }
 
-} // namespace keeper_test
+} // namespace lease_renewer_test
