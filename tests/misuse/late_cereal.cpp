@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <crdt/g_counter.hpp>
 #include <wire.hpp>
+#include <wire/detail/shared/schema_hash.hpp>
 
 struct visit {
     joinery::crdt::g_counter seen;

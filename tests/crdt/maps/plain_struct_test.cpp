@@ -13,6 +13,7 @@
 #include <crdt/or_set.hpp>
 #include <crdt/struct.hpp>
 #include <wire.hpp>
+#include <wire/detail/shared/schema_hash.hpp>
 
 namespace plain_struct_test {
 /// Its cereal function stands in cereal's namespace, as is usual for a type of another library.
