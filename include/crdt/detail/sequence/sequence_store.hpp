@@ -163,8 +163,7 @@ public:
     received receive(const sequence_store& theirs, const causal_context& seen,
                      const causal_context& their_seen, report* found) {
         received made;
-        // In a map, a value that has elements can have an empty context.
-        if (seen.empty() && dot_count() == 0) {
+        if (seen.empty() && dot_count() == 0) { // in a map, `seen` may lack the live dots
             *this = theirs;
             made.changed = dot_count() != 0;
             return made;
