@@ -16,7 +16,7 @@ BUGS: dict[str, list[Edit]] = {
         ("mirror", "for_each_key_of(*side, note);", "if (!BUG || side != &field_) @")
     ],
     "key_twice": instead("mirror", "changes_.back().key < each", "true"),
-    "unchanged_reported": instead("mirror", "made.before == made.after", "false"),
+    "unchanged_reported": instead("mirror", "crdt::equal(made.before, made.after)", "false"),
     "expiry_unseen": unless(
         "../../../crdt/merge_reporting", "state.for_each_ending(news.horizon(), f); } else"
     ),
