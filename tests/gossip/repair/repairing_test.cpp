@@ -30,12 +30,11 @@ struct asked {
     std::vector<bool> named;
 };
 asked asked_of(circle& at, std::size_t member) {
-    const std::size_t nothing = wire::encode_nested(state{}).size();
     asked made;
     at.heard<detail::ask_message>(member, [&](const auto& message) {
         CHECK(std::is_sorted(message.ids.begin(), message.ids.end()));
         made.all.insert(made.all.end(), message.ids.begin(), message.ids.end());
-        made.named.push_back(message.held.size() > nothing);
+        made.named.push_back(!message.held_by_entry.empty());
     });
     return made;
 }

@@ -4,6 +4,7 @@
 #include <crdt/entries.hpp>
 #include <gossip/config.hpp>
 #include <gossip/detail/datagram/message.hpp>
+#include <gossip/detail/flow/send_window.hpp>
 #include <gossip/detail/membership/members.hpp>
 #include <gossip/detail/state/field_indexes.hpp>
 
@@ -41,6 +42,8 @@ public:
             (joinery::wire::keyed_hasher(settings.secret).id() & ~of_type) | (schema & of_type);
     }
     const std::string& address() const { return it_.self.settings.address; }
+
+    bool reports_flow = true;
 
     void take_messages() { it_.self.takes_messages = true; }
 
@@ -86,6 +89,7 @@ public:
         joinery::gossip::detail::members::incoming came;
         it_.receive({}, datagram, came);
         if (came.from == nullptr || is_membership(came.what)) return;
+        if (came.what == joinery::gossip::detail::kind::flow_probe) return report_flow(came);
         std::vector<std::byte> message(came.message.begin(), came.message.end());
         message.insert(message.begin(), static_cast<std::byte>(came.what));
         heard.push_back(std::move(message));
@@ -151,6 +155,12 @@ public:
     }
 
 private:
+    // Without a report, the other one's send window would stay full.
+    void report_flow(const joinery::gossip::detail::members::incoming& came) {
+        joinery::gossip::detail::flow_probe probe;
+        if (reports_flow && decode_body(came.message, {}, probe))
+            it_.self.send(*came.from, joinery::gossip::detail::flow_report{probe});
+    }
     std::vector<std::vector<std::byte>> said() {
         std::vector<std::vector<std::byte>> all;
         std::vector<std::byte> buffer(2000);

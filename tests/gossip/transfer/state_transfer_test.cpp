@@ -123,6 +123,7 @@ TEST_CASE("a member that takes no answers keeps no other from being answered") {
 
 TEST_CASE("a member gets a transfer every few seconds at most, and one window of it unanswered") {
     beside_claim at(0);
+    at.all[other].reports_flow = false;
     state many;
     for (int each = 0; each < 3000; ++each)
         many.add(writer, std::string(100, 'x') + std::to_string(each));

@@ -167,7 +167,7 @@ TEST_CASE("an engine keeps its caps among members that lie, and answers as recor
         run.note_counters();
         all = wire::mix(all, run.trace);
     }
-    CHECK_MESSAGE(all == 15752642918120175089U, "see Recorded runs in tests/README.md");
+    CHECK_MESSAGE(all == 6361840131612539317U, "see Recorded runs in tests/README.md");
 }
 
 } // namespace liar_test
