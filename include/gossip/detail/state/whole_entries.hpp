@@ -76,7 +76,8 @@ private:
         if (asked.size() > 1) {
             const std::size_t parts = 2 + bytes / limits.datagram * 9 / 8;
             const std::size_t groups = parts > max_groups ? 1 + parts / max_groups : parts;
-            std::size_t left = (std::min)({groups, max_groups, asked.size()});
+            // No initializer_list: clang cannot instantiate one under -fpch-codegen.
+            std::size_t left = (std::min)((std::min)(groups, max_groups), asked.size());
             while (left > 0 && work.is_left()) {
                 const std::size_t count = asked.size() / left--;
                 answer(found, asked.first(count), work);
