@@ -5,6 +5,7 @@
 #include "detail/value/mergeable.hpp"
 #include "dot.hpp"
 
+#include <cassert>
 #include <compare>
 #include <concepts>
 #include <cstdint>
@@ -117,7 +118,19 @@ struct leq_fn {
 struct is_bottom_fn {
     template <class L>
     [[nodiscard]] bool operator()(const L& a) const {
+        if constexpr (wire::detail::plain_struct<L>)
+            assert(starts_empty<L>() && "a field of a struct of CRDTs must have no initial value");
         return wire::detail::equal_fn{}(a, L{});
+    }
+
+private:
+    template <class L>
+    static bool starts_empty() {
+        static const bool is_empty = []<class... Field>(wire::fields<Field...>) {
+            const L initial{};
+            return (is_bottom_fn{}(Field::get(initial)) && ...);
+        }(wire::fields_of<L>{});
+        return is_empty;
     }
 };
 

@@ -151,8 +151,8 @@ std::basic_ostream<char, Traits>& operator<<(std::basic_ostream<char, Traits>& o
 }
 
 /// The same text for std::format and std::print. It takes the options of a string, such as `{:>8}`.
-template <joinery::crdt::detail::formatted T>
-struct std::formatter<T, char> : std::formatter<std::string_view, char> {
+template <joinery::crdt::detail::formatted T, std::same_as<char> Char>
+struct std::formatter<T, Char> : std::formatter<std::string_view, char> {
     auto format(const T& value, auto& context) const {
         return std::formatter<std::string_view, char>::format(joinery::crdt::printed(value),
                                                               context);

@@ -19,6 +19,7 @@ namespace joinery::crdt {
 ///
 /// The struct is an aggregate: its fields are public, and it has no constructor. Any other class
 /// names its fields with BOOST_HANA_DEFINE_STRUCT. Both forms have the same bytes.
+/// Precondition: no field has an initial value, since the default state must be the least one.
 template <class S>
 concept crdt_struct = wire::reflected<S> && join_semilattice<S>;
 

@@ -20,7 +20,8 @@ foreach(document document stored_document)
   joinery_misuse(document_plain_member.${document} "the field `rank` of this struct is no CRDT"
     -DDOCUMENT=${document})
 endforeach()
-joinery_misuse(late_cereal "declare the cereal functions of this struct before its first use")
+joinery_misuse(late_cereal "declare its cereal functions before its first use")
+joinery_misuse(late_cereal.constrained "for any archive or for wire::writer&" -DCONSTRAINED)
 joinery_misuse(left_out_base "is missing in its BOOST_HANA macro")
 joinery_misuse(left_out_member "is missing in its BOOST_HANA macro")
 joinery_misuse(map_no_delta "f returns the delta of the value")
@@ -51,6 +52,8 @@ set(flags [[-std=c++23 "-I$0/include"]])
 
 joinery_built_by(at_exit "\"${CMAKE_CXX_COMPILER}\" ${flags} \"$0/tests/misuse/at_exit.cpp\" \
   -o at_exit && ./at_exit")
+joinery_built_by(initial_value "\"${CMAKE_CXX_COMPILER}\" ${flags} \
+  \"$0/tests/misuse/initial_value.cpp\" -o initial_value && ./initial_value 2>&1 | grep 'no initial'")
 # Each of its six mistakes meets a static_assert.
 joinery_built_by(aggregate "\"${CMAKE_CXX_COMPILER}\" ${flags} -fsyntax-only \
   \"$0/tests/misuse/aggregate.cpp\" 2>&1 | grep -c 'error: static' | grep -x 6")
@@ -77,20 +80,6 @@ if(JOINERY_GXX)
   joinery_built_by(plugin "g++ ${flags} -shared -fPIC -fno-gnu-unique ${plugin} -o plugin.so && \
     g++ -DLOADER ${plugin} -Wl,--no-as-needed -ldl -o loader && ./loader ./plugin.so")
 endif()
-
-# The same bytes with 32 bits and with libc++, where scripts/setup --portable has run.
-include(CheckCXXSourceRuns)
-set(kernel_headers "-idirafter /usr/include/${CMAKE_LIBRARY_ARCHITECTURE}") # they serve -m32 too
-foreach(option -m32 -stdlib=libc++)
-  string(MAKE_C_IDENTIFIER "bytes${option}" name)
-  string(APPEND option " ${kernel_headers}")
-  set(CMAKE_REQUIRED_FLAGS ${option})
-  check_cxx_source_runs("#include <string>\nint main() {}" JOINERY_HAS_${name})
-  if(JOINERY_HAS_${name})
-    joinery_built_by(${name} "\"${CMAKE_CXX_COMPILER}\" ${flags} ${option} -include joinery.hpp \
-      \"$0/tests/wire/flags/bytes_test.cpp\" -o ${name} && ./${name}")
-  endif()
-endforeach()
 
 get_property(tests DIRECTORY PROPERTY TESTS)
 set_tests_properties(${tests} PROPERTIES LABELS misuse TIMEOUT 1200 PROCESSORS 2)

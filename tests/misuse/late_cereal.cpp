@@ -5,9 +5,15 @@
 
 struct visit {
     joinery::crdt::g_counter seen;
-    int rank = 0;
 };
+
+#ifdef CONSTRAINED
+void save(std::same_as<joinery::wire::writer> auto& archive, const visit& value) {
+    archive(value.seen);
+}
+#else
 static_assert(joinery::wire::schema_hash<visit> != 0);
-void save(auto& archive, const visit& value) { archive(value.rank, value.seen); }
+void save(auto& archive, const visit& value) { archive(value.seen); }
+#endif
 
 int main() { return static_cast<int>(joinery::wire::encode(visit{}).size()); }

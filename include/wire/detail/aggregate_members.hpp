@@ -37,6 +37,9 @@ template <class T>
 inline constexpr std::size_t member_count =
     decltype(detail::count_members(std::declval<T&>()))::value;
 
+template <class T, std::size_t I>
+using member_type = std::remove_cvref_t<decltype(member_at<I>{}(std::declval<T&>()))>;
+
 /// Room for a T that is never constructed, so that the addresses of its members are constants.
 template <class T>
 union unconstructed {

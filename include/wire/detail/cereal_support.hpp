@@ -58,6 +58,20 @@ void save(writer& w, const T& value) {
 }
 } // namespace detail::for_writer
 
+namespace detail {
+/// The probe misses cereal functions that follow the first use of a plain struct, or that take only
+/// certain archives. The struct's bytes would then ignore them.
+template <class T>
+constexpr void check_no_cereal_is_missed() {
+    if constexpr (plain_struct<T>)
+        static_assert(
+            !has_cereal<T, lookup::at_encoding> && !own_cereal<T> &&
+                requires(writer& w, const T& value) { save(w, value); },
+            "this struct has only CRDTs, so declare its cereal functions before its "
+            "first use, and for any archive or for wire::writer&");
+}
+} // namespace detail
+
 template <class T>
     requires detail::direct<T>
 void load(reader& r, T& value) {

@@ -20,14 +20,6 @@ namespace joinery::wire::detail {
 // unknown_members, or beside the struct; a known member that is a struct itself has there, under
 // its own id, what is unknown of it.
 
-/// Cereal functions that follow the first use of a plain struct would be ignored.
-template <class T>
-constexpr void check_cereal_is_not_late() {
-    if constexpr (plain_struct<T>)
-        static_assert(!has_cereal<T, lookup::at_encoding>,
-                      "declare the cereal functions of this struct before its first use");
-}
-
 /// What the program does not know of a struct, null if that is nothing.
 template <class T>
 const unknown_members* unknown_of(const T& object, const unknown_members* beside) {
@@ -97,7 +89,6 @@ constexpr bool keeps_unknown() {
 /// writes them is not compiled.
 template <class T, class Beside = std::nullptr_t>
 void put_fields(writer& w, const T& object, Beside beside = nullptr) {
-    check_cereal_is_not_late<T>();
     static_assert(
         names_all_members<T>(),
         "a member or a base of this struct is missing in its BOOST_HANA macro, so it would "
@@ -229,7 +220,6 @@ void get_unknown(reader& r, std::uint32_t id, unknown_members* unknown) {
 
 template <class T>
 void get_fields(reader& r, T& object, unknown_members* unknown) {
-    check_cereal_is_not_late<T>();
     const level inside(r);
     if (!inside) return;
     const std::size_t n = r.count(sizeof(std::uint32_t) + 1, 0);

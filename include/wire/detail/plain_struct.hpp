@@ -37,6 +37,15 @@ struct any_crdt {
     operator T() const;
 };
 
+/// Whether CRDTs initialise all of an aggregate, with no member left over.
+template <class T, class... Crdt>
+constexpr bool has_only_crdts() {
+    if constexpr (requires { T{Crdt{}..., any_crdt{}}; })
+        return has_only_crdts<T, Crdt..., any_crdt>();
+    else
+        return sizeof...(Crdt) != 0 && !requires { T{Crdt{}..., {}}; };
+}
+
 /// The compiler remembers what it has found for each of these.
 enum class lookup { at_first_use, at_encoding };
 
@@ -44,6 +53,8 @@ enum class lookup { at_first_use, at_encoding };
 /// type, or in the namespace of one of `Neighbour`.
 template <lookup When, class... Neighbour>
 struct cereal_probe : cereal::detail::OutputArchiveBase {
+    using is_saving = std::true_type;
+    using is_loading = std::false_type;
     void operator()(auto&&...);
     operator writer&() const;
 };
@@ -60,13 +71,22 @@ concept has_cereal_function =
 template <class T, lookup When, class Probe = cereal_probe<When, cereal::access, reader>>
 concept has_cereal = has_cereal_function<T, Probe> || has_cereal_function<T, Probe, unsigned>;
 
-/// An aggregate that begins with a CRDT, and does not say how it is merged or encoded. A struct of
-/// values is not one: its cereal functions may follow its first use, and its bytes would change.
+/// An aggregate whose structured bindings are its members. Those of a tuple are what `get` says.
 template <class T>
-concept plain_struct =
-    std::is_class_v<T> && requires { sizeof(T); } && std::is_aggregate_v<T> && !is_array<T> &&
-    !requires { typename T::hana_accessors_impl; } && !native<T> && !has_merge<T> &&
-    requires { T{any_crdt{}}; } && !has_cereal<T, lookup::at_first_use>;
+concept bound_by_member = std::is_class_v<T> && requires { sizeof(T); } && std::is_aggregate_v<T> &&
+                          !requires { std::tuple_size<T>::value; };
+
+/// A struct that says itself what its fields are, or how it is merged or encoded.
+template <class T>
+concept describes_itself = requires { typename T::hana_accessors_impl; } || requires {
+    T::has_local_members;
+} || native<T> || has_merge<T> || requires(T& a, const T& b) { a.merge(b); };
+
+/// A struct of CRDTs without the macro. A struct with a plain value is not one, so its bytes are
+/// what its cereal functions say, wherever those are declared.
+template <class T>
+concept plain_struct = bound_by_member<T> && !describes_itself<T> && has_only_crdts<T>() &&
+                       !has_cereal<T, lookup::at_first_use>;
 
 template <class T, std::size_t I, std::size_t... Letter>
 constexpr auto accessor(std::index_sequence<Letter...>) {

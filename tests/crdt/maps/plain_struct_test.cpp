@@ -19,14 +19,18 @@ namespace plain_struct_test {
 /// Its cereal function stands in cereal's namespace, as is usual for a type of another library.
 struct foreign {
     joinery::crdt::g_counter counter;
-    int number = 2;
+};
+struct first_of_two {
+    joinery::crdt::g_counter first, second;
 };
 } // namespace plain_struct_test
 
+template <>
+struct std::tuple_size<plain_struct_test::first_of_two> : std::integral_constant<std::size_t, 1> {};
+static_assert(!joinery::wire::reflected<plain_struct_test::first_of_two>);
+
 namespace cereal {
-void save(auto& archive, const plain_struct_test::foreign& value) {
-    archive(value.number, value.counter);
-}
+void save(auto& archive, const plain_struct_test::foreign& value) { archive(2, value.counter); }
 } // namespace cereal
 
 namespace plain_struct_test {
@@ -87,11 +91,10 @@ constexpr std::string_view stored =
     "6c6bd1001a82150103776562011819d3120a0102000000000000000310ff38cd1b010501000000000000000222ae90"
     "c4028e030f8ff2dd0403455552";
 
-// Aggregates that begin with a CRDT, and say themselves how they are encoded or merged.
+// Structs of CRDTs that say themselves how they are encoded, merged or taken apart.
 struct member_cereal {
     crdt::g_counter counter;
-    int number = 2;
-    void serialize(auto& archive) { archive(number, counter); }
+    void serialize(auto& archive) { archive(2, counter); }
 };
 struct versioned_cereal {
     crdt::g_counter counter;
@@ -99,28 +102,33 @@ struct versioned_cereal {
 };
 struct free_cereal {
     crdt::g_counter counter;
-    int number = 2;
 };
-void save(auto& archive, const free_cereal& value) { archive(value.number, value.counter); }
-void load(auto& archive, free_cereal& value) { archive(value.number, value.counter); }
+template <class Archive>
+    requires Archive::is_saving::value
+void save(Archive& archive, const free_cereal& value) {
+    archive(2, value.counter);
+}
 struct only_written {
     crdt::g_counter counter;
-    int number = 2;
 };
-void save(wire::writer& archive, const only_written& value) {
-    archive(value.number, value.counter);
-}
+void save(wire::writer& archive, const only_written& value) { archive(2, value.counter); }
 struct own_merge {
     crdt::g_counter counter;
-    bool merge(const own_merge&);
+    void merge(const own_merge&) {}
 };
+struct local_member {
+    crdt::g_counter shared, local;
+    static constexpr bool has_local_members = true;
+};
+static_assert(local_member::has_local_members && !wire::reflected<local_member>);
 
-// A struct of values, whose cereal functions follow its first use.
+// A struct with a plain value, whose cereal functions follow its first use.
 struct late_cereal {
-    int first = 1, second = 2;
+    crdt::g_counter counter;
+    int number = 2;
 };
 static_assert(!wire::reflected<late_cereal>);
-void save(auto& archive, const late_cereal& value) { archive(value.second, value.first); }
+void save(auto& archive, const late_cereal& value) { archive(value.number, value.counter); }
 
 // The argument brings the library's own cereal functions into view.
 template <class Tag>
@@ -192,7 +200,7 @@ TEST_CASE("an aggregate keeps its own encoding or merge") {
     CHECK(hex_of(free_cereal{}) == "0400");
     CHECK(hex_of(only_written{}) == "0400");
     CHECK(hex_of(foreign{}) == "0400");
-    CHECK(hex_of(late_cereal{}) == "0402");
+    CHECK(hex_of(late_cereal{}) == "0400");
 }
 
 } // namespace plain_struct_test

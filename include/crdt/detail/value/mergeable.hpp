@@ -6,8 +6,10 @@
 #include "../../../wire/fields.hpp"
 
 #include <concepts>
+#include <cstddef>
 #include <string>
-#include <type_traits>
+#include <string_view>
+#include <utility>
 
 namespace joinery::crdt::detail {
 
@@ -35,38 +37,42 @@ constexpr bool compares() {
         return std::equality_comparable<L>;
 }
 
-/// The first field of a struct that is no CRDT, such as `basket.count`.
+/// The first field of a struct that is no CRDT, such as `basket.count`. Empty if there is none.
 template <class L>
 constexpr std::string plain_field() {
+    namespace traits = wire::detail;
     std::string path;
+    const auto look_at = [&]<class Type>(std::string_view name) {
+        if constexpr (!merges<Type>()) {
+            if (!path.empty()) return;
+            path = name;
+            if constexpr (!wire::reflected<Type> && requires { Type{traits::any_crdt{}}; })
+                if (const auto inner = plain_field<Type>(); !inner.empty()) path += "." + inner;
+        }
+    };
     if constexpr (wire::reflected<L>) {
         wire::for_each_field<L>([&]<class Field>(Field) {
-            using type = typename Field::template type<L>;
-            if (!path.empty() || merges<type>()) return;
-            path = Field::name();
-            if constexpr (wire::detail::plain_struct<type>) path += "." + plain_field<type>();
+            look_at.template operator()<typename Field::template type<L>>(Field::name());
         });
-    } else {
-        path = wire::detail::member_name<L, 0>; // else it would be a plain struct
+    } else if constexpr (traits::bound_by_member<L> && !traits::describes_itself<L>) {
+        [&]<std::size_t... I>(std::index_sequence<I...>) {
+            (look_at.template operator()<traits::member_type<L, I>>(traits::member_name<L, I>),
+             ...);
+        }(std::make_index_sequence<traits::member_count<L>>{});
     }
     return path;
 }
 
 template <class L>
 constexpr std::string why_no_crdt() {
-    constexpr bool is_struct = std::is_class_v<L> && std::is_aggregate_v<L> &&
-                               !std::is_empty_v<L> && !wire::detail::is_array<L>;
-    if constexpr (!is_struct && !wire::reflected<L>)
-        return "this type is no CRDT: put a plain value into a register, such as "
-               "crdt::lww_register<T>. A struct of CRDTs has only public fields and no "
-               "constructor. A CRDT of your own needs `bool merge(const T&)`";
-    else if constexpr (!wire::reflected<L> && requires { L{wire::detail::any_crdt{}}; })
-        return "this struct of CRDTs has its own encoding, so name its fields with "
-               "BOOST_HANA_DEFINE_STRUCT, or give it `bool merge(const T&)`";
-    else
-        return "the field `" + plain_field<L>() +
+    if (const std::string field = plain_field<L>(); !field.empty())
+        return "the field `" + field +
                "` of this struct is no CRDT: put a plain value into a register, such as "
                "crdt::lww_register<T>";
+    return "this type is no CRDT. A plain value goes into a register, such as "
+           "crdt::lww_register<T>. A CRDT of your own needs `bool merge(const T&)`. A struct of "
+           "CRDTs must name its fields with BOOST_HANA_DEFINE_STRUCT if it has a constructor, a "
+           "base, private or local members, std::tuple_size, or a function `save` or `serialize`";
 }
 
 // A computed message is C++26. g++ 16 and clang 22 have it in C++23 too.
