@@ -46,6 +46,7 @@ public:
                              .address = name,
                              .seeds = {name == "ann" ? "bob" : "ann"},
                              .secret = std::vector<std::byte>(32, std::byte{'s'}),
+                             .zone = {},
                              .started_ms = ++wall_ms_,
                              .stored = with_births(added.disk.read_all()),
                              .hand_on_ids = true};

@@ -206,22 +206,22 @@ TEST_CASE("an entry for which memory runs out leaves a replica's log as it was")
     namespace durable = joinery::gossip::detail;
     const std::vector<std::byte> own(10), received(5000);
     durable::journal disk;
-    disk.resume(durable::log_file(7));
-    disk.add(durable::log_entry::update, own);
+    disk.resume(gossip::log_file(7));
+    disk.add(gossip::log_entry::update, own);
     bool failed = false;
     try {
         failing_allocation = allocations + 1;
-        disk.add(durable::log_entry::update, received);
+        disk.add(gossip::log_entry::update, received);
     } catch (const std::bad_alloc&) { // a replica counts that, and goes on
         failed = true;
     }
     failing_allocation = 0;
     REQUIRE(failed);
-    disk.add(durable::log_entry::update, own);
+    disk.add(gossip::log_entry::update, own);
     const auto write = disk.poll();
     REQUIRE(write);
     int found = 0;
-    CHECK(durable::log_file(7).read(write->bytes, [&](auto, auto) { ++found; }));
+    CHECK(gossip::log_file(7).read(write->bytes, [&](auto, auto) { ++found; }));
     CHECK(found == 2);
 }
 
