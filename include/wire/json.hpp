@@ -72,7 +72,7 @@ void load(JSONInputArchive& archive, T& value) {
     value = std::move(read);
 }
 
-// The archive is checked first, since the probe of plain_struct finds this function too.
+// The archive is checked first, since the probe in plain_struct.hpp finds this function too.
 template <std::same_as<JSONOutputArchive> Archive, class T>
     requires joinery::wire::detail::field_coded<T>
 void save(Archive& archive, const T& object) {

@@ -49,7 +49,7 @@ inline constexpr bool cereal_writes =
 
 } // namespace detail
 
-// Only a writer finds this one. The probe of plain_struct must not, since it decides `direct`.
+// Only a writer finds this one. The probe in plain_struct.hpp must not, since it decides `direct`.
 namespace detail::for_writer {
 template <class T>
     requires direct<T>

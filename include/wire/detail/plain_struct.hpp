@@ -76,17 +76,25 @@ template <class T>
 concept bound_by_member = std::is_class_v<T> && requires { sizeof(T); } && std::is_aggregate_v<T> &&
                           !requires { std::tuple_size<T>::value; };
 
-/// A struct that says itself what its fields are, or how it is merged or encoded.
+/// A struct that says itself what its fields are.
 template <class T>
-concept describes_itself = requires { typename T::hana_accessors_impl; } || requires {
-    T::has_local_members;
-} || native<T> || has_merge<T> || requires(T& a, const T& b) { a.merge(b); };
+concept names_fields =
+    requires { typename T::hana_accessors_impl; } || requires { T::has_local_members; };
 
-/// A struct of CRDTs without the macro. A struct with a plain value is not one, so its bytes are
+/// The same, or how it is encoded or merged.
+template <class T>
+concept describes_itself =
+    names_fields<T> || native<T> || has_merge<T> || requires(T& a, const T& b) { a.merge(b); };
+
+/// A struct of CRDTs that needs no macro. A struct with a plain value is not one, so its bytes are
 /// what its cereal functions say, wherever those are declared.
 template <class T>
-concept plain_struct = bound_by_member<T> && !describes_itself<T> && has_only_crdts<T>() &&
-                       !has_cereal<T, lookup::at_first_use>;
+concept adaptable = bound_by_member<T> && !describes_itself<T> && has_only_crdts<T>() &&
+                    !has_cereal<T, lookup::at_first_use>;
+
+/// Such a struct, unless the program has given it to BOOST_HANA_ADAPT_STRUCT.
+template <class T>
+concept plain_struct = requires { typename boost::hana::accessors_impl<T>::is_plain_struct; };
 
 template <class T, std::size_t I, std::size_t... Letter>
 constexpr auto accessor(std::index_sequence<Letter...>) {
@@ -103,7 +111,9 @@ constexpr auto accessors(std::index_sequence<I...>) {
 } // namespace joinery::wire::detail
 
 template <class T>
-struct boost::hana::accessors_impl<T, boost::hana::when<joinery::wire::detail::plain_struct<T>>> {
+struct boost::hana::accessors_impl<T, boost::hana::when<joinery::wire::detail::adaptable<T>>> {
+    using is_plain_struct = void;
+
     static constexpr auto apply() {
         namespace detail = joinery::wire::detail;
         return detail::accessors<T>(std::make_index_sequence<detail::member_count<T>>{});
