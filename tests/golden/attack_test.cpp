@@ -165,8 +165,7 @@ TEST_CASE("a value is never taken for one of another type") {
         for (const golden::family& family : golden::all_families())
             for (const golden::codec& other : family.codecs) {
                 const bool own =
-                    other.framed && std::equal(heads[other.type].begin(), heads[other.type].end(),
-                                               v.encoding.begin());
+                    other.framed && std::ranges::starts_with(v.encoding, heads[other.type]);
                 if (other.framed && !own) CHECK_FALSE(lawful(other, v.encoding));
             }
     });
