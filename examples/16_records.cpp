@@ -32,7 +32,8 @@ int main(int, char** argv) {
 
     const cart anna = paris.read("anna");
     std::cout << report.written << " records written, " << anna.items.size() << " items\n";
-    const bool is_equal = report.ok() && anna == tokyo.read("anna") && anna.items.size() == 2;
+    const bool is_equal =
+        report.ok() && crdt::equal(anna, tokyo.read("anna")) && anna.items.size() == 2;
     std::filesystem::remove_all(folder);
     return is_equal ? 0 : 1;
 }

@@ -56,7 +56,7 @@ public:
 
     int diff(const std::string& path_a, const std::string& path_b) {
         const State a = read(path_a), b = read(path_b);
-        if (a == b) return 0;
+        if (crdt::equal(a, b)) return 0;
         const auto first = lines_of(in_terms(a)), second = lines_of(in_terms(b));
         if (print_difference(first, second, printer_.out)) return 1;
         printer_.out << "the same values, "

@@ -43,7 +43,7 @@ struct fact_printer {
         const std::size_t shared = printed;
         const auto side = [&](const std::string& name, const State& own, const State& other,
                               const std::vector<fact>& its) {
-            if (own == joined) return;
+            if (crdt::equal(own, joined)) return;
             const auto lacking = facts_of(crdt::difference(other, own), names);
             const auto news = filtered(lacking, its, false);
             print(safe_line(name) + " lacks ", news.empty() ? lacking : news);

@@ -29,7 +29,9 @@ struct crdt_record {
         wire::get(r, updates);
         kept.read_state(r, state);
     }
-    friend bool operator==(const crdt_record&, const crdt_record&) = default;
+    friend bool operator==(const crdt_record& a, const crdt_record& b) {
+        return a.updates == b.updates && crdt::equal(a.state, b.state) && a.kept == b.kept;
+    }
 
     /// Throws store_error, which names the key. An absent value is the empty record.
     static crdt_record decode(const std::string& key, std::optional<std::string_view> value,
