@@ -45,7 +45,7 @@ void remove_sample(carts& node) {
     node.read(node.name(), {}, [&](auto seen) {
         if (!seen.value) return;
         const auto cents = seen.value->cents.value();
-        node.write(node.name(), take_out{"sample"}, {.after = seen.token}, [cents](auto w) {
+        node.write(node.name(), take_out{"sample"}, {.after = seen.token}, [cents](const auto& w) {
             if (w.outcome == shards::outcome::done) std::cout << cents << " cents" << std::endl;
         });
     });
@@ -58,14 +58,17 @@ int main(int argc, char** argv) { // five times, with --expect 5
     if (host.argument("role", "owner") == "router") chosen.weight = 0; // it holds no data
     chosen.copysets = host.argument("layout", "default") == "copysets";
     carts node(host.identity(), chosen);
-    node.write(node.name(), add{"milk", 119}, {.deadline = std::chrono::minutes(1)}, [&](auto w) {
-        if (w.outcome != shards::outcome::done) return;
-        node.write(node.name(), add{"sample", 0}, {}, [&](auto) { remove_sample(node); });
-        node.scatter(carts_with{"milk"}, {.after = w.token}, [](auto all) {
-            std::uint64_t n = 0;
-            for (const auto part : all.answers) n += part;
-            std::cout << n << " carts; " << all.missing.size() << " shards missing" << std::endl;
-        });
-    });
+    node.write(node.name(), add{"milk", 119}, {.deadline = std::chrono::minutes(1)},
+               [&](const auto& w) {
+                   if (w.outcome != shards::outcome::done) return;
+                   node.write(node.name(), add{"sample", 0}, {},
+                              [&](const auto&) { remove_sample(node); });
+                   node.scatter(carts_with{"milk"}, {.after = w.token}, [](const auto& all) {
+                       std::uint64_t n = 0;
+                       for (const auto part : all.answers) n += part;
+                       std::cout << n << " carts; " << all.missing.size() << " shards missing"
+                                 << std::endl;
+                   });
+               });
     host.run(node);
 }

@@ -64,21 +64,26 @@ public:
             for (const auto& [name, its] : stores_) samples(detail::label("store", name), its);
         };
         add("up", "gauge", "1 if the last probe has succeeded.",
-            [&](auto of, const watched& its) { out.sample(of, its.last.status.ok() ? "1" : "0"); });
+            [&](const auto& of, const watched& its) {
+                out.sample(of, its.last.status.ok() ? "1" : "0");
+            });
         add("failovers_total", "counter", "Failovers that connections have noticed.",
-            [&](auto of, const auto& its) { out.sample(of, std::to_string(its.last.failovers)); });
+            [&](const auto& of, const auto& its) {
+                out.sample(of, std::to_string(its.last.failovers));
+            });
         add("standby_lag_bytes", "gauge", "Log of the primary that a standby has not replayed.",
-            [&](auto of, const watched& its) {
+            [&](const auto& of, const watched& its) {
                 for (const auto& [host, lag] : its.last.lags)
                     out.sample(of + detail::label("standby", std::to_string(host)),
                                std::to_string(lag));
             });
-        add("call_duration_seconds", "histogram", "Calls.", [&](auto of, const watched& its) {
-            for (const auto& [kind, calls] : its.calls)
-                write(out, calls,
-                      of + detail::label("operation", kind.first) +
-                          detail::label("outcome", kind.second));
-        });
+        add("call_duration_seconds", "histogram", "Calls.",
+            [&](const auto& of, const watched& its) {
+                for (const auto& [kind, calls] : its.calls)
+                    write(out, calls,
+                          of + detail::label("operation", kind.first) +
+                              detail::label("outcome", kind.second));
+            });
         return out.text();
     }
 

@@ -148,16 +148,16 @@ public:
     shards::write_result write(std::size_t via, const std::string& space, const Command& command,
                                const shards::write_options& how = {}) {
         return await<shards::write_result>(
-            [&](auto done) { (*this)[via].write(space, command, how, done); });
+            [&](const auto& done) { (*this)[via].write(space, command, how, done); });
     }
     auto read(std::size_t via, const std::string& space, const shards::read_options& how = {}) {
         return await<shards::read_result<typename Node::state_type>>(
-            [&](auto done) { (*this)[via].read(space, how, done); });
+            [&](const auto& done) { (*this)[via].read(space, how, done); });
     }
     template <class Query>
     auto scatter(std::size_t via, const Query& query, const shards::read_options& how = {}) {
         return await<shards::scatter_result<typename Query::answer>>(
-            [&](auto done) { (*this)[via].scatter(query, how, done); });
+            [&](const auto& done) { (*this)[via].scatter(query, how, done); });
     }
 
 private:

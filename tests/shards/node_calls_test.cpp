@@ -23,11 +23,11 @@ using shards::write_result;
 namespace {
 
 write_result erase(bank& all, const std::string& space) {
-    return all.await<write_result>([&](auto done) { all[0].erase(space, {}, done); });
+    return all.await<write_result>([&](const auto& done) { all[0].erase(space, {}, done); });
 }
 shards::read_result<std::uint64_t> total_of(bank& all, const std::string& space) {
     return all.await<shards::read_result<std::uint64_t>>(
-        [&](auto done) { all[0].read(space, total{}, {}, done); });
+        [&](const auto& done) { all[0].read(space, total{}, {}, done); });
 }
 std::string title_of(bank& all, std::size_t via) {
     const account its = all.read(via, "anna").value.value_or(account{});
@@ -95,7 +95,7 @@ TEST_CASE("the reason of a refusal is that of the last attempts") {
     CHECK(ending(all.write(0, "anna", increment{}, {1s, 1})) == "unknown timeout");
     CHECK(ending(all.write(0, "anna", increment{}, {1s, 1})) == "refused disk_behind");
     CHECK(ending(all.read(0, "anna")) == "done");
-    CHECK(ending(all.await<write_result>([&](auto done) {
+    CHECK(ending(all.await<write_result>([&](const auto& done) {
               all[0].write("anna", increment{}, {}, done);
               all.net.run_for(1s);
               all.disks[0]->is_full = false;

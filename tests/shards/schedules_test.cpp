@@ -395,7 +395,8 @@ private:
             if (all_[i].status(shard).grade != shards::grade::partial) return;
         kept_.require(kept_.lost != 0, "no complete copy, though no disk was lost");
         for (operation& each : kept_.operations) each.is_settled &= each.shard != shard;
-        all_.await<shards::write_result>([&](auto done) { all_[0].accept_loss(shard, done); });
+        all_.await<shards::write_result>(
+            [&](const auto& done) { all_[0].accept_loss(shard, done); });
         ++counts_["accepted losses"];
     }
 

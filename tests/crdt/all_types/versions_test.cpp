@@ -42,7 +42,7 @@ To as(const From& state) {
 }
 
 template <class T>
-auto written(T state, auto value) {
+auto written(T state, const auto& value) {
     if constexpr (requires { state.confidence(); })
         state.assign(ann, 1, 10, value);
     else if constexpr (requires { state.assign(ann, 10, value); })

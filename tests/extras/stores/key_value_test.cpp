@@ -80,7 +80,7 @@ std::string verdict(Place planted::* place, Bug bug) {
     if constexpr (std::is_invocable_v<Bug, memory_store&, const writes&>)
         (*store).*place = [&](const writes& all) { return bug(store->real, all); };
     else
-        (*store).*place = bug;
+        (*store).*place = std::move(bug);
     const auto broken = testing::check_key_value(
         [&] { return store; }, {.pass_time = [&](auto time) { store->real.advance(time); }});
     return broken.empty() ? "" : broken.front();

@@ -18,6 +18,7 @@ class scratch_writer {
 public:
     scratch_writer() = default;
     scratch_writer(const scratch_writer&) noexcept {}
+    // NOLINTNEXTLINE(bugprone-unhandled-self-assignment): it copies nothing
     scratch_writer& operator=(const scratch_writer&) noexcept { return *this; }
     ~scratch_writer() = default;
 

@@ -49,8 +49,8 @@ public:
     simulated_consumer(stream::keyed_state& state, Outbox& output,
                        const extras::consumer_options& options,
                        const extras::detail::consumer_logger& log,
-                       std::function<std::chrono::steady_clock::time_point()> read_clock)
-        : base(state, output, options, log, std::move(read_clock)) {}
+                       const std::function<std::chrono::steady_clock::time_point()>& read_clock)
+        : base(state, output, options, log, read_clock) {}
 
     using base::attach;
     using base::inner_loop;
