@@ -5,7 +5,7 @@ target_link_libraries(joinery_state_user PRIVATE doctest::doctest)
 add_executable(joinery_state_unit cart.cpp)
 target_link_libraries(joinery_state_unit PRIVATE joinery_state_user joinery_test_main)
 joinery_precompile(joinery_state_user joinery_state_unit)
-joinery_file_test(gossip.state_unit joinery_state_unit state_unit/state_unit_test.cpp)
+joinery_file_test(gossip.state_unit joinery_state_unit state_unit_test.cpp)
 
 # The user's file defines none of the virtual functions through which the cores reach a state.
 add_test(NAME gossip.state_unit_symbols
