@@ -58,17 +58,15 @@ int main(int argc, char** argv) { // five times, with --expect 5
     if (host.argument("role", "owner") == "router") chosen.weight = 0; // it holds no data
     chosen.copysets = host.argument("layout", "default") == "copysets";
     carts node(host.identity(), chosen);
-    node.write(node.name(), add{"milk", 119}, {.deadline = std::chrono::minutes(1)},
-               [&](const auto& w) {
-                   if (w.outcome != shards::outcome::done) return;
-                   node.write(node.name(), add{"sample", 0}, {},
-                              [&](const auto&) { remove_sample(node); });
-                   node.scatter(carts_with{"milk"}, {.after = w.token}, [](const auto& all) {
-                       std::uint64_t n = 0;
-                       for (const auto part : all.answers) n += part;
-                       std::cout << n << " carts; " << all.missing.size() << " shards missing"
-                                 << std::endl;
-                   });
-               });
+    const shards::write_options patient{.deadline = std::chrono::minutes(1)};
+    node.write(node.name(), add{"milk", 119}, patient, [&](const auto& w) {
+        if (w.outcome != shards::outcome::done) return;
+        node.write(node.name(), add{"sample", 0}, {}, [&](const auto&) { remove_sample(node); });
+        node.scatter(carts_with{"milk"}, {.after = w.token}, [](const auto& all) {
+            std::uint64_t n = 0;
+            for (const auto part : all.answers) n += part;
+            std::cout << n << " carts; " << all.missing.size() << " shards missing" << std::endl;
+        });
+    });
     host.run(node);
 }
