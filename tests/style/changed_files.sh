@@ -5,7 +5,7 @@
 # untracked ones too. Fails if git cannot tell, as in a shallow clone; the caller then checks all.
 set -e
 last_release=630aeaba
-last_linted=9a980118
+last_linted=72fb12b6
 
 base=$last_release
 if [ "$1" = --since-lint ]; then base=$last_linted; fi
