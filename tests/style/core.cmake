@@ -7,7 +7,7 @@ string(JOIN "|" allowed
   "[a-z_0-9]+" # the standard library
   "boost/(container|hana|intrusive)/.*" "cereal/.*" "rapidjson/.*" "xxhash[.]h"
   "[a-z]+intrin[.]h" "arm_[a-z]+[.]h" # the compiler's
-  "sys/single_threaded[.]h") # one flag of glibc, read only where __has_include finds it
+  "sys/single_threaded[.]h") # one flag of glibc, read only where glibc has it
 string(JOIN "|" refused barrier condition_variable csignal cstdio ctime filesystem fstream future
   iostream latch mutex semaphore shared_mutex stop_token thread)
 

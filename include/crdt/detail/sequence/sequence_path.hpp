@@ -13,7 +13,7 @@
 #include <utility>
 #include <vector>
 
-#if __has_include(<sys/single_threaded.h>)
+#if defined(__GLIBC__) && __GLIBC_MINOR__ >= 32
 #include <sys/single_threaded.h>
 #endif
 
@@ -97,7 +97,7 @@ private:
 
     /// Returns the new count. As std::shared_ptr, it locks nothing in a program with one thread.
     std::uint32_t count_users(std::uint32_t more) noexcept {
-#if __has_include(<sys/single_threaded.h>)
+#if defined(__GLIBC__) && __GLIBC_MINOR__ >= 32
         if (__libc_single_threaded != 0) {
             const std::uint32_t all = users_.load(std::memory_order_relaxed) + more;
             users_.store(all, std::memory_order_relaxed);
