@@ -14,6 +14,7 @@ if(PLATFORM STREQUAL "32-bit")
 elseif(PLATFORM STREQUAL "libc++")
   set(CMAKE_CXX_COMPILER clang++-22)
   set(flags -stdlib=libc++)
+  add_link_options(-static-libstdc++) # Debian's Chromium replaces the shared one with an older one
 elseif(PLATFORM STREQUAL "s390x")
   use_zig(s390x-linux-musl)
   set(emulator qemu-s390x)
