@@ -286,6 +286,7 @@ COMPILING: Tables = {
     "[the README's cart]": first_program("00 header-only"),
     "[the tutorial's two engines]": first_program("08 header-only"),
     "the same with the [compiled library]": first_program("08 with the library"),
+    "and with [a file for the state]": first_program("08 with a file for the state"),
     "[a shared struct]": compile_seconds("01"),
     "[a log job]": compile_seconds("14"),
     "[shards]": compile_seconds("15"),
