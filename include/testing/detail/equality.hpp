@@ -18,7 +18,7 @@ bool operator==(const T& a, const T& b) {
 
 } // namespace detail::equations
 
-// Argument-dependent lookup ignores this directive, so equality_comparable never finds the operator.
+// Argument-dependent lookup ignores this directive, so equality_comparable finds no operator.
 using namespace detail::equations;
 
 } // namespace joinery::testing
