@@ -11,6 +11,7 @@
 #include "wire/fields.hpp"
 #include "wire/hash.hpp"
 #include "wire/limits.hpp"
+#include "wire/random_seed.hpp"
 #include "wire/reader.hpp"
 #include "wire/schema.hpp"
 #include "wire/text.hpp"

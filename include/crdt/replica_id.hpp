@@ -4,6 +4,7 @@
 #include "../containers/hex.hpp"
 #include "../wire/codec.hpp"
 #include "../wire/hash.hpp"
+#include "../wire/random_seed.hpp"
 
 #include <array>
 #include <compare>
@@ -29,7 +30,11 @@ struct replica_id {
 
     std::uint64_t value = 0;
 
-    /// The id of `name` in its given incarnation.
+    /// An id that nobody has used. Take one for each writer, at each start.
+    static replica_id fresh() { return {wire::random_seed()}; }
+
+    /// The same id for the same arguments, as a test or a replay needs. A program that writes other
+    /// updates under it in another run loses some of them.
     static replica_id of(std::string_view name, std::uint64_t incarnation) {
         // Handlers ask for their key group's id for each record, so short names need no writer.
         constexpr std::size_t max_short_name = 23;
