@@ -9,6 +9,7 @@
 #include "crdt/bounded_counter.hpp"
 #include "crdt/causal_context.hpp"
 #include "crdt/causal_counter.hpp"
+#include "crdt/clock_stamp.hpp"
 #include "crdt/dot.hpp"
 #include "crdt/dw_flag.hpp"
 #include "crdt/entries.hpp"

@@ -29,7 +29,7 @@ public:
     invalid_quantile() : std::invalid_argument("a quantile is 0 to 1, such as 0.99") {}
 };
 
-/// A hybrid clock would pass its last stamp. The clock is unchanged.
+/// A hybrid clock or a raised write would pass the last stamp. Nothing has changed.
 class clock_exhausted : public std::overflow_error {
 public:
     clock_exhausted() : std::overflow_error("hybrid clock has no stamp left") {}

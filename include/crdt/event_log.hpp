@@ -80,7 +80,7 @@ public:
     }
 
     /// Writes the register `name` and returns the delta.
-    event_log assign(replica_id self, stamp_t stamp, const std::string& name, R value) {
+    event_log assign(replica_id self, write_stamp stamp, const std::string& name, R value) {
         event_log delta;
         delta.registers_ = registers_.update(self, name, [&](auto& r, replica_id id) {
             return r.assign(id, stamp, std::move(value));

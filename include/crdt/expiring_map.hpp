@@ -69,15 +69,15 @@ public:
     static constexpr bool has_floor = true; ///< see testing::entry_laws
     static constexpr std::uint64_t lifetime_ms = LifetimeMs;
 
-    /// Writes `value` under `key` at `stamp` (see hybrid_clock) and returns the delta. A write that
-    /// is older than the one here, or has expired, changes nothing. The value is hidden once the
-    /// horizon reaches `end_ms`; an end beyond the lifetime has no effect.
-    expiring_map put(replica_id self, stamp_t stamp, const K& key, V value,
+    /// Writes `value` under `key` at `stamp` (see write_stamp) and returns the delta. A write that
+    /// has expired changes nothing. The value is hidden once the horizon reaches `end_ms`; an end
+    /// beyond the lifetime has no effect. The lifetime counts from the stamp before it is raised.
+    expiring_map put(replica_id self, write_stamp stamp, const K& key, V value,
                      std::uint64_t end_ms = never) {
         return assign(self, stamp, key, std::move(value), end_ms);
     }
     /// Writes that there is nothing under `key`, known here or not; as put otherwise.
-    expiring_map erase(replica_id self, stamp_t stamp, const K& key) {
+    expiring_map erase(replica_id self, write_stamp stamp, const K& key) {
         return assign(self, stamp, key, std::nullopt, never);
     }
     /// Moves the horizon to the wall time `now_ms` and returns the delta, which is bottom if the
@@ -305,13 +305,15 @@ private:
     bool is_bottom() const { return horizon() == 0 && all().empty(); }
     bool knows_all() const { return horizon() == 0 || knows_dropped_; }
 
-    expiring_map assign(replica_id self, stamp_t stamp, const K& key, std::optional<V> value,
+    expiring_map assign(replica_id self, write_stamp stamp, const K& key, std::optional<V> value,
                         std::uint64_t end_ms) {
         cell fresh;
         const cell* old = all().find(key);
         const cell none;
         fresh.written = decltype(cell::written)::written(self, stamp, std::move(value),
                                                          (old != nullptr ? *old : none).written);
+        // A raised write is kept as long as the one that it replaces, but its value ends on time.
+        end_ms = (std::min)(end_ms, (stamp.given() >> 16U) + LifetimeMs + 1);
         fresh.early_ms = writes::expiry_of(fresh) - (std::min)(writes::expiry_of(fresh), end_ms);
         expiring_map delta(0, cells::lift(all().spelled(key), std::move(fresh)));
         delta.count_.add_one();

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "clock_stamp.hpp"
 #include "error.hpp"
-#include "lattice.hpp"
 
 #include <algorithm>
 #include <cstdint>
@@ -21,11 +21,11 @@ public:
     static constexpr std::uint64_t milliseconds(stamp_t stamp) { return stamp >> 16; }
 
     /// The next stamp at wall time `wall_ms`. Throws clock_exhausted past the last stamp.
-    stamp_t tick(std::uint64_t wall_ms) {
+    clock_stamp tick(std::uint64_t wall_ms) {
         if (last_ == ~stamp_t{0}) throw clock_exhausted();
         const auto wall = (std::min)(wall_ms, max_milliseconds) << 16;
         last_ = (std::max)(last_ + 1, wall);
-        return last_;
+        return clock_stamp(last_);
     }
 
     /// Makes later stamps pass `stamp`. A stamp more than `max_ahead_ms` ahead of the wall time is

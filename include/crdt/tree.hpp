@@ -36,21 +36,21 @@ public:
     using parent_type = std::optional<Node>;
 
     /// Puts a node below `to`, with all that is below it, and returns the delta. It may be new or
-    /// erased. A move that is older than the node's last one loses. Throws invalid_parent.
-    tree move(replica_id self, stamp_t stamp, const Node& node, const parent_type& to) {
+    /// erased. See write_stamp for `stamp`. Throws invalid_parent.
+    tree move(replica_id self, write_stamp stamp, const Node& node, const parent_type& to) {
         tree delta;
         if (to) {
             const auto above = way_up(*to);
             if (above.empty() || std::find(above.begin(), above.end(), node) != above.end())
                 throw invalid_parent();
         }
-        delta.moves_.put(self, stamp, node, to);
+        delta.moves_.put(self, stamp.over(moves_.stamp(node)), node, to);
         return applied(node, std::move(delta));
     }
     /// Takes a node out, with all that is below it or is moved there meanwhile.
-    tree erase(replica_id self, stamp_t stamp, const Node& node) {
+    tree erase(replica_id self, write_stamp stamp, const Node& node) {
         tree delta;
-        delta.moves_.erase(self, stamp, node);
+        delta.moves_.erase(self, stamp.over(moves_.stamp(node)), node);
         return applied(node, std::move(delta));
     }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "clock_stamp.hpp"
 #include "detail/container/cursors.hpp"
 #include "detail/shared/overruling.hpp"
 #include "detail/unordered/write_table.hpp"
@@ -50,12 +51,12 @@ public:
     static constexpr bool widens = true;
     using locates = unordered_lww_map;
 
-    unordered_lww_map put(replica_id self, stamp_t stamp, std::string_view key,
+    unordered_lww_map put(replica_id self, write_stamp stamp, std::string_view key,
                           std::string_view value) {
-        return assign({key, stamp, self, value});
+        return assign({key, raised(stamp, key), self, value});
     }
-    unordered_lww_map erase(replica_id self, stamp_t stamp, std::string_view key) {
-        return assign({key, stamp, self, std::nullopt});
+    unordered_lww_map erase(replica_id self, write_stamp stamp, std::string_view key) {
+        return assign({key, raised(stamp, key), self, std::nullopt});
     }
 
     std::optional<std::string_view> find(std::string_view key) const { return under(key).value(); }
@@ -216,6 +217,9 @@ private:
     entry::fields under(std::string_view key) const {
         const entry* found = table_.find(key);
         return found != nullptr ? found->decoded() : entry::fields{};
+    }
+    stamp_t raised(write_stamp stamp, std::string_view key) const {
+        return stamp.is_from_clock() ? stamp.over(under(key).stamp) : stamp.given();
     }
     unordered_lww_map assign(const entry& made) {
         unordered_lww_map delta;

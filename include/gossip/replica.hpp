@@ -2,6 +2,7 @@
 #pragma once
 
 #include "../containers/cloned.hpp"
+#include "../crdt/clock_stamp.hpp"
 #include "../crdt/entries.hpp"
 #include "../crdt/replica_id.hpp"
 #include "../wire/codec.hpp"
@@ -251,7 +252,9 @@ public:
     /// See engine: two replicas are equal if both digests are.
     wire::digest root() const { return state_.root(); }
     wire::digest context_digest() const { return state_.local.context_digest(); }
-    crdt::stamp_t next_stamp(std::uint64_t wall_ms) { return core_->engine().next_stamp(wall_ms); }
+    crdt::clock_stamp next_stamp(std::uint64_t wall_ms) {
+        return crdt::clock_stamp{core_->engine().next_stamp(wall_ms), core_->engine().latest_ms()};
+    }
     void observe_wall(std::uint64_t ms) { core_->engine().observe_wall(state_, ms); }
 
 private:

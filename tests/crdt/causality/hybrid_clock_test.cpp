@@ -2,6 +2,12 @@
 #include <doctest/doctest.h>
 
 #include <crdt/hybrid_clock.hpp>
+#include <wire/codec.hpp>
+
+#include <algorithm>
+#include <format>
+#include <sstream>
+#include <string>
 
 namespace hybrid_clock_test {
 
@@ -48,6 +54,24 @@ TEST_CASE("the last stamp of all is followed by none") {
     const auto before = clock;
     CHECK_THROWS_AS(clock.tick(0), crdt::clock_exhausted);
     CHECK(clock == before);
+}
+
+TEST_CASE("a clock's stamp computes, prints and encodes as a number") {
+    auto stamp = crdt::hybrid_clock().tick(1);
+    CHECK(stamp + 1 == 65'537U);
+    CHECK(std::max<crdt::stamp_t>(stamp, 7) == stamp);
+    CHECK(std::max(stamp, crdt::hybrid_clock().tick(2)) == 2 * stamp);
+    CHECK((std::ostringstream() << stamp).str() == "65536");
+    CHECK(std::format("{} {:x}", stamp, stamp) == "65536 10000");
+    CHECK(std::to_string(stamp) == "65536");
+
+    const auto bytes = joinery::wire::encode_nested(stamp);
+    CHECK(bytes == joinery::wire::encode_nested(crdt::stamp_t{65'536}));
+    stamp = 5;
+    stamp += 2;
+    CHECK(++stamp == 8U);
+    CHECK(joinery::wire::decode_nested(bytes, stamp));
+    CHECK(stamp == 65'536U);
 }
 
 } // namespace hybrid_clock_test

@@ -197,7 +197,8 @@ TEST_CASE("an old write loses without an exception unless a wrong clock is the c
     SUBCASE("no wall clock") {
         all.restart(0);
         all.put_at(~std::uint64_t{0});
-        CHECK_NOTHROW(all.put(1, "later"));
+        CHECK_NOTHROW(all.put_at(today_ms << 16U));
+        CHECK_THROWS_AS(all.put(1, "later"), joinery::crdt::clock_exhausted);
     }
     SUBCASE("another key has a stamp in the future") {
         all.put_at((today_ms + 300'000) << 16U, 2);

@@ -142,6 +142,24 @@ TEST_CASE("an engine refuses a write that loses to a stamp in the future, but no
     CHECK_THROWS_AS(set_motto(at, at.next_stamp(today_ms)), gossip::write_overruled);
 }
 
+TEST_CASE("an engine's stamp is raised above a write that came since, unless that is far ahead") {
+    network net = two_engines();
+    engine& at = net.engine(0);
+    at.observe_wall(today_ms);
+    const auto early = at.next_stamp(today_ms);
+    const auto write = [&] {
+        at.update(&shared_state::motto,
+                  [&](auto& motto, auto self) { return motto.assign(self, early, "mine"); });
+    };
+    set_motto(at, (today_ms + 1000) << 16U);
+    write();
+    CHECK(*at.state().motto.value() == "mine");
+
+    set_motto(at, (today_ms + 300'000) << 16U);
+    CHECK_THROWS_AS(write(), gossip::write_overruled);
+    CHECK(at.state().motto.stamp() == (today_ms + 300'000) << 16U);
+}
+
 TEST_CASE("a copy that follows the feed is the state, also where datagrams are lost") {
     network net = two_engines(1 << 20);
     net.set_faults({.loss = 300});
