@@ -9,7 +9,6 @@
 #include <fstream>
 #include <iostream>
 #include <mutex>
-#include <random>
 #include <thread>
 
 using namespace joinery;
@@ -69,7 +68,7 @@ int main(int argc, char** argv) try {
     const std::string file = argv[1], what = argv[argc - 1];
     storage::any_backend folder = storage::file_backend{file + ".d"}, id_cache;
     if (!is_server) id_cache = storage::file_backend{std::string(argv[2]) + ".d"};
-    document doc(std::move(folder), std::random_device{}, {}, std::move(id_cache));
+    document doc(std::move(folder), gossip::sync_options{}, std::move(id_cache));
     if (doc.torn_bytes() != 0) std::cerr << "dropped an incomplete write of an earlier run\n";
     import_file(doc, file, is_server);
 

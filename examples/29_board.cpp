@@ -7,10 +7,10 @@
 #include <joinery/crdt/undo_history.hpp>
 #include <joinery/gossip/stored_document.hpp>
 #include <joinery/storage/file_backend.hpp>
+#include <joinery/wire/random_seed.hpp>
 
 #include <filesystem>
 #include <iostream>
-#include <random>
 #include <string>
 
 namespace crdt = joinery::crdt;
@@ -29,7 +29,7 @@ struct board {
 using document = gossip::stored_document<board>;
 
 document open_document(const std::filesystem::path& folder) {
-    return document(joinery::storage::file_backend{folder}, std::random_device{});
+    return document(joinery::storage::file_backend{folder});
 }
 
 // An update of the cards that appends to one title.
@@ -123,7 +123,7 @@ bool play(const std::filesystem::path& folder) {
 
 int main() {
     const auto folder = std::filesystem::temp_directory_path() /
-                        ("joinery-board-" + std::to_string(std::random_device{}()));
+                        ("joinery-board-" + std::to_string(joinery::wire::random_seed()));
     const bool agree = play(folder);
     std::filesystem::remove_all(folder);
     return agree ? 0 : 1;

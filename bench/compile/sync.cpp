@@ -7,7 +7,6 @@
 #include <joinery/wire.hpp>
 
 #include <iostream>
-#include <random>
 #include <string>
 
 using namespace joinery;
@@ -19,19 +18,17 @@ struct cart {
 };
 
 int main() {
-    const auto a = crdt::replica_id::of("anna", 1);
-    const auto b = crdt::replica_id::of("bert", 1);
     gossip::document<cart> anna;
-    anna.update(a, &cart::items, [](auto& items, auto me) { return items.add(me, "milk"); });
+    anna.update(&cart::items, [](auto& items, auto me) { return items.add(me, "milk"); });
     gossip::document<cart> bert(wire::decode<cart>(wire::encode(anna.state())));
-    bert.update(b, &cart::items, [](auto& items, auto me) { return items.add(me, "eggs"); });
-    anna.update(a, &cart::items, [](auto& items, auto me) { return items.remove(me, "milk"); });
-    anna.update(a, &cart::items, [](auto& items, auto me) { return items.remove(me, "eggs"); });
-    bert.update(b, &cart::items, [](auto& items, auto me) { return items.add(me, "milk"); });
-    anna.update(a, &cart::visits, [](auto& visits, auto me) { return visits.increment(me, 1); });
-    bert.update(b, &cart::visits, [](auto& visits, auto me) { return visits.increment(me, 2); });
+    bert.update(&cart::items, [](auto& items, auto me) { return items.add(me, "eggs"); });
+    anna.update(&cart::items, [](auto& items, auto me) { return items.remove(me, "milk"); });
+    anna.update(&cart::items, [](auto& items, auto me) { return items.remove(me, "eggs"); });
+    bert.update(&cart::items, [](auto& items, auto me) { return items.add(me, "milk"); });
+    anna.update(&cart::visits, [](auto& visits, auto me) { return visits.increment(me, 1); });
+    bert.update(&cart::visits, [](auto& visits, auto me) { return visits.increment(me, 2); });
 
-    gossip::sync_session session(anna, std::random_device{}());
+    gossip::sync_session session(anna);
     while (const auto request = session.request()) session.receive(bert.answer(*request));
     for (const std::string& item : anna.state().items.elements()) std::cout << item << '\n';
     return anna.state() == bert.state() ? 0 : 1;

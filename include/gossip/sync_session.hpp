@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../wire/random_seed.hpp"
 #include "detail/sync/client.hpp"
 #include "document.hpp"
 #include "sync_status.hpp"
@@ -25,8 +26,9 @@ namespace joinery::gossip {
 template <class State>
 class sync_session {
 public:
-    /// `seed` is a new random number for each session. Precondition: the document is not moved,
-    /// assigned to or destroyed while the session is used.
+    /// Precondition: the document is not moved, assigned to or destroyed while the session is used.
+    explicit sync_session(document<State>& local) : sync_session(local, wire::random_seed()) {}
+    /// For a test that must repeat. Use another seed for each session.
     sync_session(document<State>& local, std::uint64_t seed) : document_(&local), client_(seed) {}
 
     /// The next request, or nothing once the session has ended. Until receive() has taken its

@@ -27,9 +27,7 @@ struct board {
     crdt::row_map<std::string, card> cards;
 };
 
-struct surroundings : docs_test::own_folder {
-    const crdt::replica_id me = crdt::replica_id::of("laptop", 1);
-};
+struct surroundings : docs_test::own_folder {};
 
 } // namespace
 

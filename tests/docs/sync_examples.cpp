@@ -1,11 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // The fixture for the blocks of docs/core/sync.md that follow its first program.
-#include "lease_examples.hpp"
 #include "own_folder.hpp"
 
 #include <cstddef>
-#include <cstdint>
-#include <random>
 #include <string>
 #include <vector>
 
@@ -40,6 +37,7 @@ struct surroundings : docs_test::own_folder {
     document laptop{storage::file_backend{"laptop"}, gossip::test_seed{3}};
     bytes body;    ///< erases that note
     bytes message; ///< a live one, which adds the tag "urgent"
+    bytes file;
     bool is_admin = false;
     int refusals_told = 0;
 
@@ -50,7 +48,6 @@ struct surroundings : docs_test::own_folder {
         }));
         body = doc.message({note_map(doc.state().notes).erase({1}, "rules"), {}});
         message = doc.message({{}, list().add({2}, "urgent")});
-        lease_examples::disk = {};
     }
     ~surroundings() {
         CHECK(server.state().notes.contains("rules"));
@@ -58,11 +55,13 @@ struct surroundings : docs_test::own_folder {
         CHECK(laptop.state().tags.contains("urgent") == is("Live updates"));
         if (!is("Storing it yourself")) return;
         CHECK(server.state().tags.contains("tea"));
-        CHECK(lease_examples::has_clean_save_of(wire::encode(server.state())));
+        CHECK(file == wire::encode(server.state()));
     }
 
     static bool accept_changes(const notebook& news) { return news.notes == note_map{}; }
     bytes post(const bytes& request) { return server.answer(request, accept_changes); }
+    bytes load() const { return file; }
+    void save(const bytes& state) { file = state; }
     void tell_user(const std::string& key) { refusals_told += key == "rules" ? 1 : 0; }
     void send_live(const bytes& live) {
         CHECK(gossip::reply_status(post(live)) == gossip::sync_status::done);
@@ -75,9 +74,6 @@ struct surroundings : docs_test::own_folder {
 #pragma GCC diagnostic push
 #pragma GCC diagnostic ignored "-Wshadow"
 #if __has_include("sync_examples.inc")
-using lease_examples::begin_run;
-using lease_examples::save;
-using lease_examples::state_file;
 #include "sync_examples.inc"
 #endif
 #pragma GCC diagnostic pop

@@ -7,7 +7,7 @@ function expect(holds, what) {
 
 async function sync(app, send) {
     let trips = 0;
-    app._begin_sync(crypto.getRandomValues(new Uint32Array(1))[0]);
+    app._begin_sync();
     for (let size = app._next_request(); size > 0; size = app._next_request()) {
         const from = app._buffer_of(size);
         const reply = await send(app.HEAPU8.slice(from, from + size));

@@ -4,10 +4,8 @@
 #include <joinery/gossip/sync.hpp>
 
 #include <cstddef>
-#include <cstdint>
 #include <iostream>
 #include <optional>
-#include <random>
 #include <string>
 #include <vector>
 
@@ -16,12 +14,6 @@ namespace {
 using namespace joinery;
 using list = crdt::or_set<std::string>;
 
-std::uint64_t random_incarnation() {
-    std::random_device entropy;
-    return std::uniform_int_distribution<std::uint64_t>()(entropy);
-}
-
-const auto me = crdt::replica_id::of("browser", random_incarnation()); // each tab has its own
 gossip::document<list> doc;
 std::optional<gossip::sync_session<list>> session;
 std::vector<std::byte> buffer;
@@ -31,7 +23,7 @@ std::vector<std::byte> buffer;
 // Emscripten exports the functions that are marked as used.
 extern "C" {
 
-[[gnu::used]] void begin_sync(std::uint32_t seed) { session.emplace(doc, seed); }
+[[gnu::used]] void begin_sync() { session.emplace(doc); }
 
 /// Puts the next request into the buffer, and returns its size: 0 at the end.
 [[gnu::used]] std::size_t next_request() {
@@ -46,8 +38,8 @@ extern "C" {
 [[gnu::used]] bool is_done() { return session->status() == gossip::sync_status::done; }
 
 [[gnu::used]] void edit() {
-    doc.update(me, [](list& all, auto id) { return all.add(id, "from elsewhere"); });
-    doc.update(me, [](list& all, auto id) { return all.remove(id, "eggs"); });
+    doc.update([](list& all, auto id) { return all.add(id, "from elsewhere"); });
+    doc.update([](list& all, auto id) { return all.remove(id, "eggs"); });
 }
 [[gnu::used]] void print_items() {
     for (const std::string& item : doc.state().elements()) std::cout << item << '\n';

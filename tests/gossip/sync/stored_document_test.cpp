@@ -15,6 +15,11 @@
 #include <random>
 #include <type_traits>
 
+#ifdef __GLIBCXX__
+// As on a processor whose RDSEED is faulty.
+std::random_device::result_type std::random_device::_M_getval() { return 0; }
+#endif
+
 namespace stored_document_test {
 
 using namespace stored_notes;
@@ -156,9 +161,7 @@ TEST_CASE("a full disk fails each call by name, changes nothing, and passes (rul
 
 TEST_CASE("a second window on a folder is refused, and a later one goes on (rule D3)") {
     const extras_test::scratch folder;
-    const auto open_window = [&] {
-        return document(storage::file_backend{folder.path()}, std::random_device{});
-    };
+    const auto open_window = [&] { return document(storage::file_backend{folder.path()}); };
     {
         document first = open_window();
         CHECK_THROWS_WITH_AS(open_window(), Contains("another process"), storage::store_in_use);
@@ -257,6 +260,22 @@ TEST_CASE("a record that is cut short within its snapshot is damaged (rule D13)"
         place.records.at("document").resize(size);
         CHECK_THROWS_AS(open(place), gossip::document_damaged);
     }
+}
+
+TEST_CASE("each start draws its id from the system, and none from a random device (rule D4)") {
+    memory_place place;
+    const auto id_of_a_start = [&](const auto&... arguments) {
+        document doc(memory_backend{&place}, arguments...);
+        return id_of_an_update(doc);
+    };
+    CHECK(id_of_a_start() != id_of_a_start());
+    CHECK(id_of_a_start(options) != id_of_a_start(options));
+    CHECK(id_of_a_start(gossip::test_seed{1}) == id_of_a_start(gossip::test_seed{1}));
+
+    std::random_device device;
+    document first(memory_backend{&place}, device);
+    document second(memory_backend{&place}, device);
+    CHECK(id_of_an_update(first) != id_of_an_update(second));
 }
 
 TEST_CASE("an id is kept only by the record that has its last update (rules D4, D5)") {

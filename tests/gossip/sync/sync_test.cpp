@@ -206,16 +206,21 @@ TEST_CASE("an update has several changes, and those before an exception stand") 
     CHECK(local.fingerprint() == document(local.state()).fingerprint());
 }
 
-TEST_CASE("a client whose id another has exhausted goes on under a new one (rule Y14)") {
-    document client, server;
-    tag(client, phone, 1);
+/// A delta that cancels each dot that the id can ever have in the tags.
+notebook claim_of_all_tags(crdt::replica_id id) {
     crdt::causal_context all_dots;
-    all_dots.add(crdt::causal_context::interval{phone, 1, crdt::max_count});
+    all_dots.add(crdt::causal_context::interval{id, 1, crdt::max_count});
     bytes forged = wire::encode_nested(all_dots);
     forged.push_back(std::byte{0}); // no live dots
     notebook claim{};
     REQUIRE(wire::decode_nested(forged, claim.tags));
-    server.answer(document().message(claim));
+    return claim;
+}
+
+TEST_CASE("a client whose id another has exhausted goes on under a new one (rule Y14)") {
+    document client, server;
+    tag(client, phone, 1);
+    server.answer(document().message(claim_of_all_tags(phone)));
 
     CHECK(sync_with(client, server).status == sync_status::done);
     CHECK(client.state().tags.empty());
@@ -223,6 +228,48 @@ TEST_CASE("a client whose id another has exhausted goes on under a new one (rule
     tag(client, crdt::replica_id::of("phone", 2), 2);
     CHECK(sync_with(client, server).status == sync_status::done);
     CHECK(server.state().tags.contains(2));
+}
+
+/// Adds a tag under the id that the document has drawn, and returns that id.
+crdt::replica_id drawn_tag(document& in, int number) {
+    crdt::replica_id used;
+    in.update(&notebook::tags,
+              [&](auto& tags, auto self) { return tags.add(used = self, number); });
+    return used;
+}
+
+TEST_CASE("copies of a document and its saved state write under ids of their own (rule Y8)") {
+    document first, server;
+    const crdt::replica_id id = drawn_tag(first, 0);
+    const document backup = first;
+    document copy = first, loaded(first.state());
+    CHECK(drawn_tag(first, 1) == id);
+    drawn_tag(copy, 2);
+    drawn_tag(loaded, 3);
+    document moved = std::move(first);
+    CHECK(drawn_tag(moved, 4) == id);
+    first = std::move(moved);
+    CHECK(drawn_tag(first, 5) == id);
+    sync_with(first, server);
+
+    first = backup;
+    drawn_tag(first, 6);
+    for (document* each : {&first, &copy, &loaded}) {
+        gossip::sync_session session(*each);
+        while (const auto request = session.request()) session.receive(server.answer(*request));
+    }
+    CHECK(server.state().tags.size() == 7);
+}
+
+TEST_CASE("a document replaces a drawn id that a peer has used up (rule Y14)") {
+    document local;
+    const crdt::replica_id id = drawn_tag(local, 1);
+    local.merge(claim_of_all_tags(id));
+    const crdt::replica_id next = drawn_tag(local, 2);
+    CHECK(next != id);
+    CHECK(drawn_tag(local, 3) == next);
+    CHECK(local.state().tags.size() == 2);
+    CHECK(local.fingerprint() == document(local.state()).fingerprint());
 }
 
 } // namespace sync_test

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../../wire/random_seed.hpp"
 #include "../../document.hpp"
 #include "../../random.hpp"
 #include "../../test_seed.hpp"
@@ -21,9 +22,7 @@ namespace joinery::gossip::detail {
 
 /// The second argument of a stored_document. A plain number or an engine does not convert to it.
 struct document_setup {
-    document_setup(std::random_device& entropy)
-        : seed(std::uniform_int_distribution<std::uint64_t>()(entropy)) {}
-    document_setup(std::random_device&& entropy) : document_setup(entropy) {}
+    document_setup(const std::random_device&) : seed(wire::random_seed()) {}
     document_setup(test_seed given) : seed(given.value) {}
 
     std::uint64_t seed;
