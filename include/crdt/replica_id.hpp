@@ -96,12 +96,13 @@ struct lease {
 };
 
 /// The incarnation to start under: the leased one after a clean stop with a state at least as new,
-/// the one after it otherwise, and `random` (64 bits from the host) when the lease is gone.
+/// and otherwise a new one. Take `random` from wire::random_seed, so that two starts from one image
+/// of a machine differ.
 inline std::uint64_t next_incarnation(const std::optional<lease>& found,
                                       std::uint64_t last_dot_of_state, std::uint64_t random) {
     if (!found) return random;
     if (found->clean && last_dot_of_state >= found->last_dot) return found->incarnation;
-    return found->incarnation + 1;
+    return found->incarnation + 1 + random;
 }
 
 } // namespace joinery::crdt

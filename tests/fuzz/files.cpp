@@ -33,7 +33,7 @@ void read_lease(fuzz::view in) {
     fuzz::require(!lease || wire::encode(*lease) == bytes, "lease");
     for (const std::uint64_t last : {std::uint64_t{0}, ~std::uint64_t{0}}) {
         const auto next = crdt::next_incarnation(lease, last, 99);
-        fuzz::require(lease ? next == lease->incarnation || next == lease->incarnation + 1
+        fuzz::require(lease ? next == lease->incarnation || next == lease->incarnation + 100
                             : next == 99,
                       "incarnation");
     }

@@ -65,9 +65,21 @@ TEST_CASE("a restart from an older checkpoint under the next incarnation loses n
 TEST_CASE("an incarnation is kept only after a clean stop with a state as new") {
     CHECK(crdt::next_incarnation(crdt::lease{7, true, 5}, 5, 99) == 7);
     CHECK(crdt::next_incarnation(crdt::lease{7, true, 5}, 6, 99) == 7);
-    CHECK(crdt::next_incarnation(crdt::lease{7, true, 5}, 4, 99) == 8);
-    CHECK(crdt::next_incarnation(crdt::lease{7, false, 5}, 5, 99) == 8);
+    CHECK(crdt::next_incarnation(crdt::lease{7, true, 5}, 4, 99) != 7);
+    CHECK(crdt::next_incarnation(crdt::lease{7, false, 5}, 5, 99) != 7);
     CHECK(crdt::next_incarnation(std::nullopt, 5, 99) == 99);
 }
+
+TEST_CASE("two starts from one image of a crashed machine take different incarnations") {
+    const crdt::lease image{7, false, 5};
+    CHECK(crdt::next_incarnation(image, 5, 98) != crdt::next_incarnation(image, 5, 99));
+}
+
+TEST_CASE("a program that passes a constant for the random number repeats no incarnation") {
+    const crdt::lease first{crdt::next_incarnation(std::nullopt, 0, 99), false, 0};
+    CHECK(crdt::next_incarnation(first, 0, 99) != first.incarnation);
+}
+
+TEST_CASE("fresh ids differ") { CHECK(crdt::replica_id::fresh() != crdt::replica_id::fresh()); }
 
 } // namespace traps_identity_test
