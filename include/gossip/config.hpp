@@ -21,7 +21,7 @@ namespace joinery::gossip {
 struct config {
     std::string name = {};              ///< unique in the cluster, at most 255 bytes
     std::string address = {};           ///< what others are to send to; empty: where it comes from
-    std::uint64_t incarnation = 0;      ///< new at each start, or crdt::next_incarnation
+    std::uint64_t incarnation = 0;      ///< 0: the engine draws one; see also crdt::lease
     std::string cluster = "joinery";    ///< engines of another label or secret are not listened to
     std::vector<std::byte> secret = {}; ///< authenticates datagrams, and keys the digests
     std::vector<std::vector<std::byte>> former_secrets = {}; ///< their users learn of the change
@@ -42,7 +42,7 @@ struct config {
     std::size_t bulk_bytes = std::size_t{256} << 10U; ///< payload an interval: the default follows
                                                       ///< the path, another number is a cap
     std::size_t push_bytes = 64; ///< deltas up to this size a field are pushed, others advertised
-    std::size_t max_blob = std::size_t{1} << 20U;    ///< greatest irreducible part of a delta
+    std::size_t max_blob = std::size_t{16} << 20U;   ///< greatest irreducible part of a delta
     std::size_t relay_bytes = std::size_t{4} << 20U; ///< deltas kept for others; beyond: repair
     std::size_t max_peers = 1024;
     std::size_t max_outgoing = 4096; ///< datagrams waiting to be sent
@@ -53,7 +53,7 @@ struct config {
     wire::limits limits = {};
     bool check_updates = false; ///< verify that state before ⊔ delta is the state after
     bool report_merges = false; ///< an event, with the delta, for each merge that grew the state
-    std::array<std::byte, 32> entropy{}; ///< new random bytes at each start; see SECURITY.md
+    std::array<std::byte, 32> entropy{}; ///< all zero: drawn with the incarnation or the seed
     std::vector<std::vector<std::byte>> accepted_secrets = {}; ///< whose users are let in, too
     wire::code_function code = nullptr; ///< authenticates datagrams; null: SipHash-2-4
     std::size_t feed_bytes = 0;         ///< of the latest changes, kept for changes_since()
@@ -80,6 +80,12 @@ struct config {
     /// with a lower p99. But its inner members send more, and no update is pushed at once. One
     /// member without this turns it off for all. Under a host, JOINERY_HOST_SPANNING_TREE wins.
     bool spanning_tree = true;
+    /// The transport admits only members, as WireGuard does. Otherwise an engine without a secret
+    /// refuses IP addresses beyond the loopback.
+    bool trusts_transport = false;
+    /// Each crdt::expiring_map of the state expires by the wall clock, once it has got a write that
+    /// is stamped near that clock. Turn it off for maps on event times.
+    bool auto_expire = true;
     std::shared_ptr<const detail::host_overrides> overrides = {}; ///< see identity
 };
 
@@ -111,6 +117,7 @@ inline membership_config membership_of(const config& settings) {
     made.entropy = settings.entropy;
     made.accepted_secrets = settings.accepted_secrets;
     made.code = settings.code;
+    made.trusts_transport = settings.trusts_transport;
     made.hints = settings.membership;
     made.silence = settings.peer_timeout;
     return made;

@@ -40,7 +40,7 @@ enum class event_kind : std::uint8_t {
                      ///< used; amount: the greatest such number
     store_full,      ///< the disk did not take a write: updates wait, and nobody is told of them
     store_ready,     ///< it does again
-    network_open,    ///< there is no secret: whoever reaches this process can be a member
+    network_open,    ///< there is no secret: whoever the transport admits can be a member
     old_protocol,    ///< a datagram of a version that is not spoken any more
     path_limit,      ///< datagrams above `amount` bytes do not reach the member; with 0, not even
                      ///< those of 500 bytes do, so max_datagram must be lowered
@@ -104,7 +104,8 @@ struct receipt {
         oversized,
         clock_too_far_ahead,
         own_message,
-        stale ///< from an earlier incarnation, or from nobody known
+        stale,    ///< from an earlier incarnation, or from nobody known
+        no_secret ///< from another machine, while this member has no secret; see trusts_transport
     };
     enum status status = status::ok;
 

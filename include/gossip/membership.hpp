@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "detail/entropy.hpp"
 #include "detail/membership/members.hpp"
 #include "event.hpp"
 #include "membership_config.hpp"
@@ -22,7 +23,7 @@ namespace joinery::gossip {
 ///
 /// State      itself, the members, the questions that are open, the hints to pass on.
 /// Value      copyable; the same calls on copies give the same bytes and events.
-/// Invariant  no clock, thread, socket or chance but the seed and the host's random bytes; no
+/// Invariant  no clock, thread, socket or chance but the seed and the entropy; no
 ///            datagram above max_datagram; a source that has not shown that it is there gets one
 ///            short answer and is forgotten.
 /// Cost       idle: a ping and an ack a period; a datagram O(log members).
@@ -30,6 +31,8 @@ namespace joinery::gossip {
 class membership {
 public:
     /// Throws std::invalid_argument for a configuration that no datagram can be made for.
+    explicit membership(membership_config settings) : parts_(with_entropy(std::move(settings))) {}
+    /// The same for a test: one seed gives the same bytes in each run.
     membership(membership_config settings, std::uint64_t seed)
         : parts_(std::move(settings), seed) {}
 
@@ -77,7 +80,10 @@ public:
             throw std::invalid_argument("gossip: the address does not fit into a datagram");
     }
     /// Replaces the seeds and greets the new ones. Members stay members.
-    void set_seeds(std::vector<std::string> seeds) { parts_.set_seeds(std::move(seeds)); }
+    void set_seeds(std::vector<std::string> seeds) {
+        parts_.self.links.check_reach(seeds);
+        parts_.set_seeds(std::move(seeds));
+    }
     /// Whether the stranger that an event join_requested told of may come in.
     void admit(const std::string& name, bool yes) { parts_.admit(name, yes); }
 
@@ -90,6 +96,12 @@ public:
     }
 
 private:
+    static detail::members with_entropy(membership_config settings) {
+        detail::draw_if_missing(settings.entropy);
+        const std::uint64_t seed = detail::number_from(settings.entropy, 0);
+        return {std::move(settings), seed};
+    }
+
     detail::members parts_;
     statistics traffic_;
 };

@@ -41,12 +41,13 @@ struct membership_config {
     std::size_t max_outgoing = 4096;
     std::size_t max_events = 1024;       ///< events waiting to be polled; the oldest are dropped
     bool confirm_joins = false;          ///< strangers wait for admit() once there are members
-    std::array<std::byte, 32> entropy{}; ///< new random bytes at each start; see SECURITY.md
+    std::array<std::byte, 32> entropy{}; ///< all zero: drawn with the seed
     std::vector<std::vector<std::byte>> accepted_secrets; ///< whose users are let in, too
     bool hints = true; ///< off: members tell each other of nobody, and are only ever suspected
     duration silence = std::chrono::seconds(10); ///< after which they are, without hints
     wire::code_function code = nullptr;          ///< authenticates datagrams; null: SipHash-2-4
     std::string accepted_cluster = {}; ///< members whose `cluster` this is are let in, too
+    bool trusts_transport = false;     ///< see config
 };
 
 } // namespace joinery::gossip

@@ -261,10 +261,10 @@ public:
     /// Refuses the datagram that is being received. Precondition: `why` is not ok.
     void refuse(receipt_status why) {
         verdict.status = why;
-        std::uint64_t* const counters[] = {&stats.refused_foreign,   &stats.refused_old_secret,
-                                           &stats.refused_malformed, &stats.refused_unsupported,
-                                           &stats.refused_oversized, &stats.refused_clock,
-                                           &stats.refused_own,       &stats.refused_stale};
+        std::uint64_t* const counters[] = {
+            &stats.refused_foreign,     &stats.refused_old_secret, &stats.refused_malformed,
+            &stats.refused_unsupported, &stats.refused_oversized,  &stats.refused_clock,
+            &stats.refused_own,         &stats.refused_stale,      &stats.refused_foreign};
         ++*counters[static_cast<std::size_t>(why) - 1];
     }
 

@@ -35,7 +35,7 @@ TEST_CASE("the defaults are those of docs/core/engine.md") {
     CHECK(made.push_bytes == 64);
     CHECK(made.bulk_bytes == 256 * 1024);
     CHECK(made.relay_bytes == 4 * 1024 * 1024);
-    CHECK(made.max_blob == 1024 * 1024);
+    CHECK(made.max_blob == 16 * 1024 * 1024);
     CHECK(made.max_datagram == 1400);
     CHECK(made.max_peers == 1024);
     CHECK(made.max_outgoing == 4096);

@@ -8,6 +8,7 @@
 #include "../../random.hpp"
 #include "../../statistics.hpp"
 #include "greeting.hpp"
+#include "ip_address.hpp"
 #include "kind.hpp"
 #include "link.hpp"
 #include "member.hpp"
@@ -21,6 +22,7 @@
 #include <cstring>
 #include <optional>
 #include <span>
+#include <stdexcept>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -48,13 +50,25 @@ public:
                 of.accepted_cluster),
           own_{.cluster = wire::fnv1a(of.cluster)},
           most_(of.max_members),
-          max_datagram_(of.max_datagram) {
+          max_datagram_(of.max_datagram),
+          is_local_only_(of.secret.empty() && !of.trusts_transport) {
+        check_reach(of.seeds);
+        check_reach({&of.address, 1});
         std::array<std::uint64_t, 4> bits{};
         std::memcpy(bits.data(), of.entropy.data(), sizeof bits);
         is_drawn_ = bits != std::array<std::uint64_t, 4>{};
         if (!is_drawn_)
             for (std::uint64_t& each : bits) each = chance.next();
         settle(key_from({bits[0], bits[1], of.code}, wire::mix(bits[2], bits[3])));
+    }
+    /// Throws std::invalid_argument if datagrams from one of these addresses would be refused.
+    void check_reach(std::span<const std::string> addresses) const {
+        for (const std::string& each : addresses)
+            if (is_local_only_ && is_remote_ip(each))
+                throw std::invalid_argument(
+                    "gossip: " + each +
+                    " is beyond the loopback, where anyone could read and erase the state: give "
+                    "all members a secret, or set trusts_transport");
     }
     /// Precondition: nobody has been greeted.
     void name_state(std::string_view name, std::string_view accepted) {
@@ -94,6 +108,7 @@ public:
         if (datagram[0] == std::byte{'J'} &&
             (datagram[1] == std::byte{'G'} || datagram[1] == std::byte{'S'}))
             return status::unsupported;
+        if (is_local_only_ && is_remote_ip(from)) return status::no_secret;
         const bool whole = (datagram[0] & link::whole_flag) != std::byte{0};
         made.what = static_cast<kind>(datagram[0] & ~link::whole_flag);
         if (is_greeting(made.what)) return greeted(from, datagram, now, made);
@@ -372,6 +387,7 @@ private:
     std::uint64_t drawn_ = 0;
     std::size_t most_;
     std::size_t max_datagram_;
+    bool is_local_only_; ///< nothing authenticates a datagram from another machine
     bool is_drawn_ = false;
 };
 
