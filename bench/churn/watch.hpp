@@ -68,7 +68,7 @@ private:
         });
     }
 
-    gossip::engine<watched_state> engine_{{.name = "anna"}, 1};
+    gossip::engine<watched_state> engine_{{.name = "anna", .incarnation = 1}, 1};
     Field watched_state::*field_;
     std::uint64_t keys_;
     std::uint64_t stamp_ = 0;

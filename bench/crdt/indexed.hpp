@@ -16,7 +16,7 @@ namespace joinery::bench::indexed {
 inline void removes(rows& table, const std::string& name) {
     using set = crdt::or_set<std::uint64_t>;
     constexpr std::uint64_t entries = 600'000, at_once = 2000;
-    gossip::config settings;
+    gossip::config settings{.incarnation = 1};
     settings.name = "alone";
     gossip::engine<set> engine(settings, 1);
     set all;

@@ -19,7 +19,7 @@ using dictionary = crdt::lww_map<std::string, std::string>;
 inline std::string name_of(std::size_t node) { return 'n' + std::to_string(node); }
 
 inline gossip::config config_of(std::size_t node, std::size_t nodes) {
-    gossip::config settings;
+    gossip::config settings{.incarnation = 1};
     settings.name = name_of(node);
     settings.address = name_of(node);
     settings.max_peers = 4 * nodes;

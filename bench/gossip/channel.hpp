@@ -34,7 +34,7 @@ public:
     channel_end(asio::io_context& io, const std::string& seed)
         : network_(io, settings_, log_),
           address(extras::detail::text_of(network_.socket().at())),
-          engine({.name = address, .address = address, .seeds = {seed}, .max_messages = 1}, 1),
+          engine({.name = address, .address = address, .incarnation = 1, .seeds = {seed}, .max_messages = 1}, 1),
           channels(network_.socket().at().port()) {}
 
     void turn() {

@@ -63,7 +63,7 @@ public:
     ~on_udp() { ::close(socket_); }
 
     void begin(std::uint16_t seed) {
-        gossip::config settings;
+        gossip::config settings{.incarnation = 1};
         settings.name = settings.address = std::to_string(port);
         settings.seeds = {std::to_string(seed)};
         engine.emplace(settings, port);

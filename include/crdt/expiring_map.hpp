@@ -141,6 +141,14 @@ public:
             if (c.early_ms == 0 && c.value() != nullptr) f(key);
         });
     }
+    /// Whether expire(now_ms) would hide or drop any write.
+    bool has_expired(std::uint64_t now_ms) const {
+        bool is_found = false;
+        now_ms = (std::min)(now_ms, detail::last_ms);
+        writes_.for_each_hidden(now_ms, [&](const K&) { is_found = true; });
+        writes_.for_each_dropped(now_ms, [&](const K&, const cell&) { is_found = true; });
+        return is_found;
+    }
     /// The stamp of the write that is kept under `key`, an erase included; 0 if there is none.
     stamp_t stamp(const K& key) const {
         const cell* c = all().find(key);

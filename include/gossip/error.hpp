@@ -17,8 +17,10 @@ public:
                              std::to_string(stamp_ms) + " ms: a clock is or was wrong") {}
 };
 
-/// An update has an irreducible part above config.max_blob. The whole update is undone, unless the
-/// disk or the memory fails meanwhile: then it stands, and item_too_large is reported.
+/// An update has an irreducible part above config.max_blob. A replica undoes the whole update,
+/// unless the disk or the memory fails meanwhile. An engine has no copy to return to: the update
+/// stands there, and peers get its other parts. While such a value stands, item_too_large is
+/// reported.
 class value_too_large : public std::length_error {
 public:
     explicit value_too_large(std::size_t bytes)

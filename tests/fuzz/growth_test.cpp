@@ -37,7 +37,7 @@ constexpr auto start = gossip::time_point{} + 1h;
 std::uint64_t slower() { return joinery_test::divisor() > 1 ? 5 : 1; }
 
 gossip::config config_of(const std::string& name) {
-    gossip::config made;
+    gossip::config made{.incarnation = 1};
     made.name = name;
     made.address = name + ":1";
     made.max_peers = 16;

@@ -43,7 +43,7 @@ void drop_what_it_says(Engine& at) {
 template <class Engine>
 void meet_all(Engine& at) {
     for (std::size_t each = 0; each < many; ++each) {
-        gossip::config settings;
+        gossip::config settings{.incarnation = 1};
         settings.name = settings.address = "n" + std::to_string(100'000 + each);
         gossip_test::puppet member(settings);
         for (int turn = 0; turn < 2; ++turn) { // it asks when it ticks, and then hears the answer
@@ -79,7 +79,7 @@ TEST_CASE("a member costs membership little memory") {
 }
 
 TEST_CASE("a member that an engine has talked to costs little more") {
-    gossip::config settings;
+    gossip::config settings{.incarnation = 1};
     settings.max_peers = 2 * many;
     check_bytes_a_member<gossip::engine<crdt::g_set<std::uint32_t>>>(settings, 1080);
 }

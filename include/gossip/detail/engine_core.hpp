@@ -79,6 +79,10 @@ public:
     // Stamps
     virtual crdt::stamp_t next_stamp(std::uint64_t wall_ms) = 0;
     virtual void observe_wall(state_port&, std::uint64_t ms) = 0;
+    /// The program takes this for the wall time. It counts unless observe_wall was called.
+    virtual void estimate_wall(std::uint64_t ms) = 0;
+    /// The latest wall time, observed or estimated; 0 if there is none.
+    virtual std::uint64_t wall_ms() const = 0;
     /// The state has this stamp.
     virtual void note_stamp(crdt::stamp_t stamp) = 0;
     /// Peers refuse stamps later than this.

@@ -5,6 +5,7 @@
 #include "engine_parts.hpp"
 #include "readiness/engine_readiness.hpp"
 #include "report.hpp"
+#include "wall_estimate.hpp"
 
 #include <string>
 #include <utility>
@@ -34,6 +35,8 @@ public:
     }
     void tick(state_port& state, time_point now) noexcept override {
         try {
+            if (const auto ms = wall_estimate_.at(now))
+                parts.merger.observe_wall(parts.with(state), *ms);
             parts.tick(state, now);
         } catch (...) {
             parts.recover(state);
@@ -108,8 +111,13 @@ public:
         return parts.merger.next_stamp(parts.peers, wall_ms);
     }
     void observe_wall(state_port& state, std::uint64_t ms) override {
+        wall_estimate_.end();
         parts.merger.observe_wall(parts.with(state), ms);
     }
+    void estimate_wall(std::uint64_t ms) override {
+        if (settings().auto_expire && wall_estimate_.set(ms)) parts.merger.set_wall(ms);
+    }
+    std::uint64_t wall_ms() const override { return parts.merger.wall_ms(); }
     void note_stamp(crdt::stamp_t stamp) override { parts.merger.note_stamp(parts.peers, stamp); }
     std::uint64_t latest_ms() const override { return parts.merger.latest_ms(parts.peers); }
     std::optional<crdt::stamp_t> doubted_after() const override {
@@ -145,6 +153,8 @@ public:
         return parts.peers.present(address, settings().metadata);
     }
     void set_seeds(std::vector<std::string> seeds) override {
+        parts.peers.members.self.links.check_reach(seeds);
+        if (!parts.peers.members.self.clock.started()) readiness_.await_seeds(parts, seeds);
         parts.peers.members.set_seeds(std::move(seeds));
     }
     void admit(const std::string& name, bool yes) override { parts.peers.members.admit(name, yes); }
@@ -160,6 +170,7 @@ private:
     }
 
     engine_readiness<Void> readiness_;
+    wall_estimate wall_estimate_;
 };
 
 template <class Void>

@@ -24,10 +24,10 @@ public:
     /// The program has loaded a state, which may have all writes of earlier runs.
     void note_loaded_state() { has_loaded_ = true; }
     /// An update before the first datagram may load a state, and its delta cannot prove otherwise.
-    /// It counts as a load under a random incarnation, which only a lease repeats. Under another
-    /// one but the default, it must be the first update and make several entries (`is_bulk`).
+    /// It counts as a load under a random incarnation, which only a lease repeats. Under a
+    /// constant, it must be the first update and make several entries (`is_bulk`).
     void note_early_update(std::uint64_t incarnation, bool is_bulk) {
-        if (incarnation >= min_random || (incarnation != 0 && is_bulk)) note_loaded_state();
+        if (incarnation >= min_random || is_bulk) note_loaded_state();
     }
     void note_earlier_run() { has_run_before_ = true; }
     void note_lost_writes() { has_lost_writes_ = true; }

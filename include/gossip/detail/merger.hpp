@@ -45,6 +45,9 @@ public:
     using taken = state_port::taken;
     using outcome = taken::outcome;
 
+    std::uint64_t wall_ms() const { return wall_ms_; }
+    /// For the middle of an update. An observe_wall must follow.
+    void set_wall(std::uint64_t ms) { wall_ms_ = ms; }
     void observe_wall(turn with, std::uint64_t ms) {
         wall_ms_ = ms;
         with.dissemination.pulls.wall_reached(accepted_ms(with.peers));

@@ -118,7 +118,7 @@ TEST_CASE("engines with texts come in sync, over a network that loses a tenth") 
     testing::network<engine> net(5, testing::faults{100, 50, 1ms, 40ms});
     testing::rng random(5);
     for (std::size_t node = 0; node < 3; ++node) {
-        gossip::config settings;
+        gossip::config settings{.incarnation = 1};
         settings.name = "node" + std::to_string(node);
         for (std::size_t other = 0; other < 3; ++other)
             if (other != node) settings.seeds.push_back(address(other));

@@ -40,7 +40,7 @@ void sodium_siphash(std::span<const std::byte, 16> key, std::span<const std::byt
 gossip_test::wires<engine> cluster_of(const std::vector<wire::code_function>& codes) {
     gossip_test::wires<engine> net;
     for (std::size_t i = 0; i < codes.size(); ++i) {
-        gossip::config settings;
+        gossip::config settings{.incarnation = 1};
         settings.name = settings.address = std::string(1, static_cast<char>('a' + i));
         settings.seeds = {"a", "b"};
         settings.secret.assign(32, std::byte{7});

@@ -408,7 +408,8 @@ public:
 
     explicit simulation(std::uint64_t seed) : net(seed, {300, 50, 1ms, 30ms}), chance_(seed) {
         for (std::size_t i = 0; i < size; ++i) {
-            gossip::config settings{.name = "m" + std::to_string(i), .seeds = {"m0", "m4"}};
+            gossip::config settings{
+                .name = "m" + std::to_string(i), .incarnation = 1, .seeds = {"m0", "m4"}};
             settings.feed_bytes = 4096;
             settings.relay_bytes = 1024; // what a partition has held back needs repair
             net.add(settings.name, gossip::engine<state>(settings, seed * size + i));

@@ -28,7 +28,12 @@ using status = gossip::receipt_status;
 // An engine with channels, as a program drives them.
 struct node {
     node(const std::string& name, std::size_t max_messages, std::uint64_t seed)
-        : it({.name = name, .address = name, .seeds = {"a"}, .max_messages = max_messages}, seed),
+        : it({.name = name,
+              .address = name,
+              .incarnation = 1,
+              .seeds = {"a"},
+              .max_messages = max_messages},
+             seed),
           channels(seed) {}
 
     void receive(std::string_view from, std::span<const std::byte> datagram,

@@ -30,6 +30,7 @@ using engine = gossip::engine<table>;
 
 gossip::config named(const std::string& name, gossip::config settings) {
     settings.name = settings.address = name;
+    settings.incarnation = 1;
     settings.seeds = {"writer"};
     return settings;
 }

@@ -56,6 +56,7 @@ struct pair {
     explicit pair(gossip::config settings = {}, std::size_t writers_blob_factor = 1) {
         for (const std::string name : {"writer", "peer"}) {
             settings.name = settings.address = name;
+            settings.incarnation = 1;
             settings.seeds = {"writer"};
             gossip::config own = settings;
             if (name == "writer") own.max_blob *= writers_blob_factor;

@@ -31,7 +31,7 @@ struct two_engines {
     explicit two_engines(std::size_t relay_bytes = gossip::config{}.relay_bytes,
                          gossip::duration staleness = {}) {
         for (const std::string name : {"a", "b"}) {
-            gossip::config settings;
+            gossip::config settings{.incarnation = 1};
             settings.name = settings.address = name;
             settings.seeds = {"a"};
             settings.relay_bytes = relay_bytes;

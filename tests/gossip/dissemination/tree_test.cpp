@@ -40,7 +40,8 @@ using tweak = std::function<void(std::size_t, gossip::config&)>;
 // With pushes, a small cluster would take the tree only at higher rates.
 gossip::config config_of(std::size_t node) {
     const std::string name = "n" + std::to_string(node);
-    return {.name = name, .address = name, .seeds = {"n0", "n1"}, .push_bytes = 0};
+    return {
+        .name = name, .address = name, .incarnation = 1, .seeds = {"n0", "n1"}, .push_bytes = 0};
 }
 void with_pushes(std::size_t, gossip::config& its) { its.push_bytes = gossip::config{}.push_bytes; }
 tweak in_zones(std::size_t zones) {

@@ -23,7 +23,7 @@ constexpr std::size_t nodes = 16, updates = 16;
 network settled() {
     network net(5, {0, 0, 10ms, 10ms});
     for (std::size_t node = 0; node < nodes; ++node) {
-        gossip::config made;
+        gossip::config made{.incarnation = 1};
         made.name = member_name(node);
         made.address = member_address(node);
         made.seeds = {member_address(0), member_address(1)};

@@ -90,7 +90,8 @@ TEST_CASE("repair follows as soon as a huge index has resumed, although the peer
         CAPTURE(variant);
         joinery::testing::network<slow_engine> net(variant);
         for (const unsigned i : {0U, 1U}) {
-            gossip::config settings{.name = "n" + std::to_string(i), .seeds = {"n0"}};
+            gossip::config settings{
+                .name = "n" + std::to_string(i), .incarnation = 1, .seeds = {"n0"}};
             settings.interval = 20ms;
             const bool is_huge = i == variant % 2;
             // Another version backs off for long; a member without repair only responds.
@@ -110,7 +111,7 @@ TEST_CASE("repair follows as soon as a huge index has resumed, although the peer
 TEST_CASE("a busy index is not suspended between the round trips of a distant peer") {
     joinery::testing::network<slow_engine> net(1, {.delay_min = 50ms, .delay_max = 50ms});
     for (const unsigned i : {0U, 1U}) {
-        gossip::config settings{.name = "n" + std::to_string(i), .seeds = {"n0"}};
+        gossip::config settings{.name = "n" + std::to_string(i), .incarnation = 1, .seeds = {"n0"}};
         settings.interval = 20ms;
         settings.repair = i == 1;
         net.add(settings.name, {settings, i, 0, 0});

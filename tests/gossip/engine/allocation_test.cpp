@@ -179,7 +179,7 @@ TEST_CASE("a state transfer for which memory runs out at its source is not taken
         }
     };
     const auto config = [](const std::string& name) {
-        return gossip::config{.name = name, .address = name, .seeds = {"a"}};
+        return gossip::config{.name = name, .address = name, .incarnation = 1, .seeds = {"a"}};
     };
     scarce source(config("a"), 1);
     notes many;
@@ -227,7 +227,7 @@ TEST_CASE("an entry for which memory runs out leaves a replica's log as it was")
 
 TEST_CASE("presence reports that memory has run out, and continues at the next tick") {
     using presence_test::chat;
-    presence_test::engine before({.name = "it"}, 1);
+    presence_test::engine before({.name = "it", .incarnation = 1}, 1);
     before.put(&chat::online, "a", 1); // the first tick writes it
     std::size_t failures = 0;
     for (std::uint64_t nth = 1;; ++nth) {

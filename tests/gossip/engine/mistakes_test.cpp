@@ -22,7 +22,7 @@ namespace {
 
 constexpr std::uint64_t today_ms = 1'790'000'000'000;
 
-engine start(std::size_t node, std::uint64_t seed, std::uint64_t incarnation = 0) {
+engine start(std::size_t node, std::uint64_t seed, std::uint64_t incarnation = 2) {
     gossip::config settings = config_of(node, 2);
     settings.incarnation = incarnation;
     settings.check_updates = false;
@@ -139,7 +139,7 @@ TEST_CASE("it does so too if only the state shows the reuse") {
         restart(net, 1, peer);
     }
     SUBCASE("its snapshot is stale") {
-        again.restore(net.engine(0).snapshot(), 0);
+        again.restore(net.engine(0).snapshot(), 2);
         hit(net.engine(0), 1);
         net.run_for(1s);
     }
@@ -156,7 +156,7 @@ TEST_CASE("an engine that restarts safely keeps its id and loses nothing") {
                          [](auto& tags, auto me) { return tags.add(me, "a"); });
     engine again = start(0, 7);
     SUBCASE("with a new incarnation") { again = start(0, 7, 7); }
-    SUBCASE("with a snapshot from before it sent") { again.restore(net.engine(0).snapshot(), 0); }
+    SUBCASE("with a snapshot from before it sent") { again.restore(net.engine(0).snapshot(), 2); }
     SUBCASE("with a state that it has stored") { again.merge_local(net.engine(0).state()); }
     net.run_for(3s);
     net.engine(1).update(&shared_state::tags,

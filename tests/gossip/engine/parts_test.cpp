@@ -21,6 +21,7 @@ using engine = gossip::engine<joinery::crdt::g_counter>;
 
 struct trio {
     explicit trio(gossip::config settings, bool seeded = true) {
+        settings.incarnation = 1;
         if (seeded) settings.seeds = {member_address(0), member_address(1)};
         for (std::size_t node = 0; node < 3; ++node) {
             settings.name = member_name(node);

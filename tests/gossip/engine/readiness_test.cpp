@@ -56,11 +56,20 @@ struct cluster {
     }
 };
 
-TEST_CASE("an engine that has not asked is caught up, and reports nothing") {
+TEST_CASE("an engine that is told no size waits for its seeds, and reports once") {
     fleet::network net = fleet::started(3, 1);
-    CHECK(net.engine(0).caught_up());
+    CHECK(!net.engine(0).caught_up());
     net.run_for(10s);
-    CHECK(count_of(take_events(net.engine(0)), event_kind::caught_up) == 0);
+    CHECK(net.engine(0).caught_up());
+    CHECK(count_of(take_events(net.engine(0)), event_kind::caught_up) == 1);
+}
+
+TEST_CASE("seeds that are set before the first tick are awaited too") {
+    engine anna({.name = "anna", .incarnation = 1}, 1);
+    CHECK(anna.caught_up());
+    anna.set_seeds({"bert"});
+    anna.tick({});
+    CHECK(!anna.caught_up());
 }
 
 TEST_CASE("an engine that expects nobody else is caught up at once, and reports it") {

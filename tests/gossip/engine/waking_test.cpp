@@ -28,7 +28,7 @@ int missed(std::uint64_t seed, bool membership) {
     constexpr std::size_t size = 4;
     joinery::testing::network<engine> net(seed, {0, 0, 10ms, 30ms});
     for (std::size_t i = 0; i < size; ++i) {
-        gossip::config settings;
+        gossip::config settings{.incarnation = 1};
         settings.name = settings.address = "n" + std::to_string(i);
         settings.membership = membership;
         settings.seeds = {"n0"};

@@ -318,14 +318,14 @@ TEST_CASE_FIXTURE(logged, "a watch reports what stands of a failed update") {
         return polled();
     };
     CHECK(fail("a", std::runtime_error("undone by check_updates")).empty());
-    anna = engine({.name = "anna"}, 1);
+    anna = engine({.name = "anna", .incarnation = 1}, 1);
     handle = watch();
     CHECK(fail("b", std::runtime_error("it stands")) == "!+b");
     CHECK(fail("c", std::bad_alloc()) == "!+c");
 }
 
 TEST_CASE("a change of a g_map's value is indexed and watched even if its function then throws") {
-    engine anna({.name = "anna"}, 1);
+    engine anna({.name = "anna", .incarnation = 1}, 1);
     model<room_members> rooms;
     rooms.watch(anna, &shared_state::rooms);
     const auto enter = [&](const std::string& name) {

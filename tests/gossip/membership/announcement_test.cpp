@@ -23,7 +23,7 @@ using network = testing::network<engine>;
 using gossip::announcement;
 
 gossip::config engine_config(std::size_t node, bool membership = true) {
-    gossip::config made;
+    gossip::config made{.incarnation = 1};
     made.name = member_name(node);
     made.address = member_address(node);
     made.membership = membership;

@@ -26,7 +26,7 @@ using state = joinery::crdt::or_set<std::string>;
 using engine = gossip::engine<state>;
 
 gossip::config exact_config(std::size_t node) {
-    gossip::config made;
+    gossip::config made{.incarnation = 1};
     made.name = member_name(node);
     made.address = member_address(node);
     made.seeds = {member_address(0), member_address(1)};

@@ -46,7 +46,7 @@ struct seated : gossip_test::replica_cluster<replica> {
 };
 
 engine alone() {
-    engine made({.name = "it"}, 1);
+    engine made({.name = "it", .incarnation = 1}, 1);
     made.tick({});
     return made;
 }

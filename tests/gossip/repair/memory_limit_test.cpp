@@ -25,7 +25,7 @@ using engine = gossip::engine<state>;
 constexpr wire::limits allowed{.max_memory = 1U << 20U};
 
 engine member(const std::string& name) {
-    gossip::config settings;
+    gossip::config settings{.incarnation = 1};
     settings.name = settings.address = name;
     settings.seeds = {"a"};
     settings.limits = allowed;

@@ -40,7 +40,7 @@ public:
 
     delayed_updates() {
         for (const std::string name : {"writer", "reader"}) {
-            gossip::config settings;
+            gossip::config settings{.incarnation = 1};
             settings.name = settings.address = name;
             settings.seeds = {"writer"};
             settings.relay_bytes = 200;

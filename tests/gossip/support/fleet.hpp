@@ -21,7 +21,7 @@ using network = testing::network<engine>;
 using adjustment = std::function<void(gossip::config&, std::size_t)>;
 
 inline gossip::config config_of(std::size_t node) {
-    gossip::config made;
+    gossip::config made{.incarnation = 1};
     made.name = member_name(node);
     made.address = member_address(node);
     made.seeds = {member_address(0), member_address(1)};

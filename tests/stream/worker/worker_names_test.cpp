@@ -38,8 +38,8 @@ bool welcomes(const char* name) {
     gossip::identity who;
     who.name = who.address = "anna";
     stream::worker<Job> greeted(who, {.partitions = 1});
-    gossip::engine<stream::progress> other({.name = "bert", .seeds = {"anna"}, .state_name = name},
-                                           1);
+    gossip::engine<stream::progress> other(
+        {.name = "bert", .incarnation = 1, .seeds = {"anna"}, .state_name = name}, 1);
     const time_point now{1h};
     other.tick(now);
     std::array<std::byte, 2048> buffer{};

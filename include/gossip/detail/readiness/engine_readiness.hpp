@@ -6,12 +6,15 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <string>
+#include <vector>
 
 namespace joinery::gossip::detail {
 
-/// Runs catch_up for a bare engine, once its program has asked for that. A replica runs its own.
+/// Runs catch_up for a bare engine. Replicas, workers and checkpointers make no request, since they
+/// have their own rules.
 ///
-/// State      the program's request; the wait, while it lasts; whether the engine started empty.
+/// State      the request; the wait, while it lasts; whether the engine started empty.
 /// Invariant  without a request, it changes nothing in the engine.
 template <class Void = void> // so that only a program with an engine compiles it
 class engine_readiness {
@@ -26,6 +29,12 @@ public:
     void begin(engine_parts& core, request asked) {
         request_ = asked;
         wait_.emplace(core, asked.expected, is_blank_, asked.has_presence);
+    }
+    /// Seeds that come before the first tick count like those of the configuration.
+    void await_seeds(engine_parts& core, const std::vector<std::string>& seeds) {
+        if (!request_) return;
+        core.peers.settings.seeds = seeds;
+        begin(core, *request_);
     }
     /// The state is about to be replaced, and the new one may be older.
     void on_restore(engine_parts& core) {

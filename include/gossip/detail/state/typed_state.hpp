@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../../crdt/clock_stamp.hpp"
 #include "../../../crdt/detail/shared/overruling.hpp"
 #include "../../changes.hpp"
 #include "../../error.hpp"
 #include "../../feed.hpp"
 #include "../engine_core.hpp"
 #include "../own_bytes.hpp"
+#include "auto_expiry.hpp"
 #include "deferred_writes.hpp"
 #include "delta_reader.hpp"
 #include "indexed_state.hpp"
@@ -24,6 +26,7 @@
 #include <span>
 #include <stdexcept>
 #include <string>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
@@ -50,12 +53,16 @@ public:
 
     indexed_state<State> local;
     recording recorded; ///< of the update under way
+    auto_expiry<std::remove_cvref_t<decltype(detail::visible_part(std::declval<State&>()))>> expiry;
 
     void begin_feed(const engine_core& core, std::uint64_t seed) {
         local.recent = {core.settings().feed_bytes, wire::mix(seed, core.self().value)};
     }
-    void begin_with(engine_core& core, State stored) {
+    /// `expiring_fields` is what auto_expiry::running_fields gave when the state was stored.
+    void begin_with(engine_core& core, State stored,
+                    std::span<const std::uint64_t> expiring_fields = {}) {
         local.assign(std::move(stored));
+        expiry.begin_with(detail::visible_part(local.state()), expiring_fields);
         core.note_stamp(crdt::max_stamp(local.state()));
         if (!crdt::is_bottom(local.state())) core.begin_with_state();
     }
@@ -64,9 +71,10 @@ public:
     auto apply(engine_core& core, crdt::replica_id writer, function_ref<State(State&)> mutate,
                function_ref<void(State&, State&)> finish, std::exception_ptr& thrown) {
         const bool check = core.settings().check_updates;
-        const std::uint64_t latest_ms = core.latest_ms();
+        const typename decltype(expiry)::update_scope open(expiry);
         std::uint64_t stamp_ms = 0;
         const auto vet = [&](State& state, State& delta) {
+            const std::uint64_t latest_ms = core.latest_ms();
             const crdt::stamp_t greatest = crdt::max_stamp(delta);
             stamp_ms = greatest >> 16U;
             if (check && stamp_ms > latest_ms)
@@ -90,8 +98,17 @@ public:
         };
         auto made = local.update(writer, check, mutate, vet, thrown);
         if (made.completed) core.emit_event(event_kind::incomplete_delta, 0);
-        if (stamp_ms > latest_ms) core.emit_event(event_kind::clock_too_far_ahead, stamp_ms);
+        if (stamp_ms != 0 && stamp_ms > core.latest_ms())
+            core.emit_event(event_kind::clock_too_far_ahead, stamp_ms);
+        expiry.note_update(detail::visible_part(made.delta));
         return made;
+    }
+
+    /// See engine::next_stamp. A wrong clock elsewhere could empty an expiring_map, so a state with
+    /// one needs a wall time to refuse that.
+    crdt::clock_stamp next_stamp(engine_core& core, std::uint64_t wall_ms) const {
+        if (expiry.field_count != 0) core.estimate_wall(wall_ms);
+        return crdt::clock_stamp{core.next_stamp(wall_ms), core.latest_ms()};
     }
 
     void report_plain_stamps(engine_core& core, const State& delta) {
@@ -126,8 +143,20 @@ public:
         return all;
     }
 
-    /// Takes a local delta up, to be spread with the others of this turn.
-    void spread(const State& delta) { unsent_.add(local, delta, wire::encoded_size(delta)); }
+    /// Takes a local delta up, to be spread with the others of this turn. Returns its bytes.
+    std::size_t spread(const State& delta) {
+        const std::size_t bytes = wire::encoded_size(delta);
+        unsent_.add(local, delta, bytes);
+        return bytes;
+    }
+    /// The bytes of an irreducible part that exceeds `max_bytes`; 0 if the delta has none.
+    std::size_t oversized_bytes(const State& delta, std::size_t max_bytes) const {
+        std::size_t found = 0;
+        local.for_each_part(delta, max_bytes / 2, [&](bytes_view part) {
+            if (part.size() > max_bytes) found = part.size();
+        });
+        return found;
+    }
     void forget_updates() { size_items(unsent_.limits()); }
 
     std::uint64_t schema() const override { return indexed_state<State>::schema(); }

@@ -33,7 +33,7 @@ public:
     using id = crdt::replica_id;
 
     transport(context& shared, const gossip::config& settings, std::uint64_t seed)
-        : engine(settings, seed),
+        : engine(settings, seed, gossip::detail::without_catch_up{}),
           self{engine.self(), settings.name, settings.address, text_of(settings.metadata)},
           context_(shared),
           channels_(wire::mix(seed, 1), {.max_message = max_value, .window = 1U << 20U}),

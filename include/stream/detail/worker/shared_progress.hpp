@@ -199,7 +199,8 @@ public:
 private:
     // Behind a pointer, so that a function that takes a shared_progress instantiates no engine.
     struct boxed_engine {
-        boxed_engine(const gossip::config& config, std::uint64_t seed) : engine(config, seed) {}
+        boxed_engine(const gossip::config& config, std::uint64_t seed)
+            : engine(config, seed, gossip::detail::without_catch_up{}) {}
         std::unique_ptr<boxed_engine> clone() const {
             return std::make_unique<boxed_engine>(*this);
         }
