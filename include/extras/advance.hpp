@@ -2,12 +2,12 @@
 #pragma once
 
 #include "../coordination/cell.hpp"
+#include "../wire/random_seed.hpp"
 
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
 #include <ctime>
-#include <random>
 #include <thread>
 
 namespace joinery::extras {
@@ -24,10 +24,7 @@ inline coordination::time_point steady_now() {
 }
 
 /// An id for coordination::lock_options that nobody else has.
-inline std::uint64_t new_id() {
-    std::random_device random;
-    return std::uint64_t{random()} << 32U | random() | 1U;
-}
+inline std::uint64_t new_id() { return wire::random_seed() | 1U; }
 
 /// Makes the calls that a lock, an election or another component of coordination/ asks for, until
 /// `is_done()` or until `patience` is over. Returns is_done(). What waits or holds needs this at

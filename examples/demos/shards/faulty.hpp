@@ -4,6 +4,7 @@
 #include <joinery/gossip/event.hpp>
 #include <joinery/gossip/peer.hpp>
 #include <joinery/gossip/storage.hpp>
+#include <joinery/wire/random_seed.hpp>
 
 #include <algorithm>
 #include <chrono>
@@ -115,7 +116,7 @@ private:
     time_point now_; // by the host's clock
     time_point own_; // by the component's
     time_point link_free_;
-    std::minstd_rand chance_{std::random_device()()};
+    std::mt19937_64 chance_{joinery::wire::random_seed()};
 };
 
 } // namespace sharded

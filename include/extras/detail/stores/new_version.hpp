@@ -2,12 +2,9 @@
 #pragma once
 
 #include "../../../storage/key_value_types.hpp"
+#include "../../../wire/random_seed.hpp"
 
-#include <cerrno>
 #include <cstdint>
-#include <sys/random.h>
-#include <system_error>
-#include <unistd.h>
 
 namespace joinery::extras::detail {
 
@@ -15,9 +12,7 @@ namespace joinery::extras::detail {
 /// a fork, or in a restored snapshot of the machine. Throws std::system_error.
 inline storage::version new_version() {
     storage::version made;
-    while (made.token == 0)
-        if (::getentropy(&made.token, sizeof made.token) != 0)
-            throw std::system_error(errno, std::generic_category(), "no random bytes");
+    while (made.token == 0) made.token = wire::random_seed();
     return made;
 }
 

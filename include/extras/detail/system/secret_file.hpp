@@ -5,18 +5,17 @@
 #include "../../../storage/detail/shared/open_file.hpp"
 #include "../../../storage/posix_files.hpp"
 #include "../../../stream/store.hpp"
+#include "../../../wire/random_seed.hpp"
 
 #include <array>
+#include <bit>
 #include <cerrno>
 #include <cstddef>
 #include <cstdint>
-#include <cstring>
 #include <fcntl.h>
 #include <filesystem>
 #include <span>
 #include <string>
-#include <sys/random.h>
-#include <system_error>
 #include <unistd.h>
 #include <utility>
 #include <vector>
@@ -25,10 +24,9 @@ namespace joinery::extras::detail {
 
 /// New random bytes of the system. Throws std::system_error.
 inline std::array<std::byte, 32> random_bytes() {
-    std::array<std::byte, 32> made{};
-    if (::getentropy(made.data(), made.size()) != 0)
-        throw std::system_error(errno, std::generic_category(), "no random bytes");
-    return made;
+    std::array<std::uint64_t, 4> words{};
+    for (std::uint64_t& each : words) each = wire::random_seed();
+    return std::bit_cast<std::array<std::byte, 32>>(words);
 }
 
 /// The cluster's shared secret, a file of 32 bytes. The first process creates it atomically,
@@ -72,8 +70,7 @@ private:
         const std::filesystem::path folder = path_.has_parent_path() ? path_.parent_path() : ".";
         storage::make_folders(files_, folder);
         // A random name, as processes in two containers may have the same pid.
-        std::uint64_t chance = 0;
-        std::memcpy(&chance, random_bytes().data(), sizeof chance);
+        const std::uint64_t chance = wire::random_seed();
         const std::filesystem::path beside = path_.string() + "." + std::to_string(chance) + ".new";
         {
             storage::open_file<storage::posix_files> file(files_, files_.create(beside), beside);

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "../../../containers/backoff.hpp"
+#include "../../../wire/random_seed.hpp"
 #include "postgres_handles.hpp"
 #include "postgres_hosts.hpp"
 #include "postgres_stalls.hpp"
@@ -12,7 +13,6 @@
 #include <cstdint>
 #include <initializer_list>
 #include <memory>
-#include <random>
 #include <stdexcept>
 #include <string>
 #include <string_view>
@@ -76,8 +76,6 @@ public:
     }
     /// Does not connect yet.
     explicit postgres_session(postgres_hosts hosts) : hosts_(std::move(hosts)) {
-        std::random_device random;
-        id_ = std::uint64_t{random()} << 32U | random();
         const std::chrono::microseconds longest(500'000 + static_cast<int>(id_ % 500'000));
         delays_ = {longest / 64, longest};
     }
@@ -354,7 +352,8 @@ private:
     static constexpr std::size_t largest_value = 1'000'000'000;
 
     postgres_hosts hosts_;
-    std::uint64_t id_ = 0, connections_ = 0;
+    std::uint64_t id_ = wire::random_seed();
+    std::uint64_t connections_ = 0;
     std::unique_ptr<notices> notices_ = std::make_unique<notices>(); ///< libpq has its address
     postgres_connection connection_, attempt_;
     PostgresPollingStatusType step_ = PGRES_POLLING_FAILED; ///< of the attempt

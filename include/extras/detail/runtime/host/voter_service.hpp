@@ -2,8 +2,7 @@
 #pragma once
 
 #include "../../../../gossip/identity.hpp"
-#include "../../../../wire/hash.hpp"
-#include "../../system/secret_file.hpp"
+#include "../../../../wire/random_seed.hpp"
 #include "../../system/text.hpp"
 #include "../component/component_port.hpp"
 #include "host_log.hpp"
@@ -71,7 +70,7 @@ private:
     const gossip::identity& who_;
     const host_log& log_;
     bool has_voters_ = component_.calls().voters;
-    std::uint64_t challenge_ = wire::content_hash64(random_bytes());
+    std::uint64_t challenge_ = wire::random_seed();
     std::optional<std::uint64_t> last_removal_; ///< its nonce, in case the reply is lost
     voter_message reply_;
     std::string reply_to_; ///< empty: no reply waits
