@@ -12,6 +12,7 @@
 #include <doctest/doctest.h>
 #include <extras/shared_checkpointer.hpp>
 #include <extras/sqlite/sqlite.hpp>
+#include <wire/random_seed.hpp>
 
 namespace checkpointer_examples {
 
