@@ -30,7 +30,7 @@ int main(int argc, char** argv) try {
     extras::host host(argc, argv, "Serves a guest list on --port PORT.");
     const auto port = static_cast<int>(host.number("port", 8080));
     extras::shared_replica<party> replica(host);
-    replica.wait_until_caught_up(30s); // after that, it serves what it has
+    if (!replica.wait_until_caught_up()) return 0; // a signal came first
 
     httplib::Server http;
     // The default, SO_REUSEPORT, would let a second process share the port unnoticed.

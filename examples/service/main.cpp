@@ -84,7 +84,7 @@ void serve(int argc, char** argv) {
     const auto stores = open_stores(host);
 
     extras::shared_replica<service::state> shared(host);
-    shared.wait_until_caught_up(5s); // after that it serves what it has, and /readyz tells
+    if (!shared.wait_until_caught_up()) return; // a signal came first
 
     service::api api(shared, limits);
     httplib::Server server;

@@ -41,7 +41,7 @@ struct shared_replica_options {
 /// working after stop().
 ///
 ///     extras::shared_replica<service> shared(argc, argv);
-///     shared.wait_until_caught_up(5s);
+///     if (!shared.wait_until_caught_up()) return 0;
 ///     shared.update(&service::hits, add_one).wait(gossip::by::majority_stored, 1s);
 ///     bool beta = shared.read([](const service& s) { return s.flags.contains("beta"); });
 ///

@@ -25,7 +25,7 @@ public:
 
     /// Blocks until the component's caught_up() holds; false after the timeout, or if a signal
     /// comes or the loop stops first. Throws what has ended the loop.
-    JOINERY_DECL bool wait_until_caught_up(seconds timeout) const;
+    JOINERY_DECL bool wait_until_caught_up(seconds timeout = (seconds::max)()) const;
     /// Blocks until SIGINT or SIGTERM comes, and returns its number. The loop runs on, so that the
     /// program can finish its requests. Returns 0 after the timeout, or once stop() has taken
     /// effect. Throws what has ended the loop.
