@@ -69,6 +69,9 @@ spec:
               valueFrom: {fieldRef: {fieldPath: "metadata.labels['app']"}}
             - {name: JOINERY_HOST_CLUSTER, value: "$(NAMESPACE)/$(WORKLOAD)"}
             - {name: JOINERY_HOST_LISTEN, value: "0.0.0.0:7117"}
+            # The program must give its host a cipher. See docs/extras/encryption.md, also for
+            # workers that already run without encryption.
+            - {name: JOINERY_HOST_ENCRYPT, value: require}
             - {name: JOINERY_HOST_SEED, value: "joinery-workers:7117"}
             - {name: JOINERY_HOST_SECRET, value: /etc/joinery/secret}
             - {name: JOINERY_HOST_STATUS, value: "0.0.0.0:9117"}

@@ -2,6 +2,7 @@
 // A consumer of Kafka with threads, clients and an assignment of its own. The added lines write the
 // sum of each partition once, whichever process is killed. Start it several times with another NAME
 // and ADDRESS: 11_existing_consumer BROKERS TOPIC NAME ADDRESS OTHER_ADDRESS...
+// For an ADDRESS beyond the loopback, give the worker a cipher in its extras::host_parts.
 #include <joinery/crdt/g_counter.hpp>               // added
 #include <joinery/extras/file_sink.hpp>             // added
 #include <joinery/extras/kafka/process_message.hpp> // added

@@ -56,7 +56,7 @@ public:
     }
 
 private:
-    extras::host_settings settings_{.listen = "127.0.0.1:0"};
+    extras::host_settings settings_{.listen = "127.0.0.1:0", .encrypt = extras::encryption::off};
     extras::detail::host_log log_{nullptr};
     extras::detail::host_network network_;
 

@@ -81,7 +81,8 @@ public:
     JOINERY_DECL std::string listen_address() const;
     /// Where /status is, if it is served.
     JOINERY_DECL std::string status_address() const;
-    /// The status server answers only to these names, localhost and IP addresses.
+    /// The status server answers only to these names, localhost and IP addresses. By default it
+    /// answers to no other name on the loopback, and to any name on another address.
     JOINERY_DECL void allow_status_hosts(std::vector<std::string> names);
     /// /readyz fails, with that text, while check() returns why the program is not ready. It is
     /// called in the thread of run, so it must not block, and what it uses must outlive the run.

@@ -14,7 +14,8 @@ namespace joinery::extras {
 ///
 ///     extras::host host(argc, argv, {.cipher = extras::cipher_of<extras::sodium_cipher>});
 struct host_parts {
-    /// What --encrypt uses. Without one, that option is an error.
+    /// Encrypts the datagrams, unless --encrypt says otherwise. Without one, a host that listens
+    /// beyond the loopback needs --encrypt off.
     cipher_factory cipher = {};
     /// Keeps the records in place of the folder data/name.
     storage::any_backend backend = {};

@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <filesystem>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -38,7 +39,10 @@ struct host_settings {
     std::chrono::milliseconds farewell{10000}; ///< for what is left to say and to store after that
 
     std::string advertise = {}; ///< HOST or HOST:PORT where the others reach it; empty: `listen`
-    encryption encrypt = encryption::off; ///< any other needs host_parts::cipher
+    /// Any mode but `off` needs host_parts::cipher. Empty: `require` with a cipher. Without one it
+    /// is `off` if `listen` is on the loopback, and otherwise an error. host::settings() has the
+    /// mode in use.
+    std::optional<encryption> encrypt = {};
     extras::log_format log_format = extras::log_format::brief; ///< of the lines on stderr
     std::size_t threads = 1; ///< that process the partitions of a job; 0: one for each core
     std::chrono::milliseconds wait_for_store{

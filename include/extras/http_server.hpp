@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "detail/system/addresses.hpp"
 #include "detail/system/http_parser.hpp"
 #include "detail/system/io_executor.hpp"
 
@@ -54,10 +55,12 @@ public:
     /// The page at a path such as "/status"; nothing if there is none.
     using pages = std::function<std::optional<http_page>(std::string_view path)>;
 
-    /// Throws std::system_error if it cannot listen there.
+    /// Throws std::system_error if it cannot listen there. On the loopback, it begins as after
+    /// allow_hosts({}). On any other address, it begins by serving any Host.
     http_server(asio::io_context& io, const tcp::endpoint& at, pages page,
                 const http_options& options = {})
         : its_(std::make_shared<shared>(io, at, std::move(page), options)) {
+        if (detail::is_loopback(at.address())) allow_hosts({});
         accept(its_);
     }
     http_server(const http_server&) = delete;
@@ -72,7 +75,7 @@ public:
     tcp::endpoint at() const { return its_->listener.local_endpoint(); }
 
     /// From now on answers 421 unless a request's Host is one of these names, localhost or an IP
-    /// address, so that no web page can read the pages by DNS rebinding. Until then any is served.
+    /// address, so that no web page can read the pages by DNS rebinding.
     void allow_hosts(std::vector<std::string> names) {
         for (std::string& each : names) each = detail::http_word(each);
         its_->hosts = std::move(names);

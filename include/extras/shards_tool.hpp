@@ -19,7 +19,7 @@ namespace extras {
 
 /// What the tool needs to understand members that do not run with the defaults.
 struct tool_parts {
-    /// What --encrypt uses, as in host_parts.
+    /// Encrypts the datagrams, unless --encrypt says otherwise.
     cipher_factory cipher = {};
     /// Changes the tool's gossip::config as the program changes that of its nodes.
     std::function<void(gossip::config&)> configure = {};

@@ -20,13 +20,15 @@ JOINERY_DECL int run(int argc, const char* const* argv, node_factory make_node,
         return status;
     };
     try {
-        const command_line asked(argc, argv);
+        command_line asked(argc, argv);
         if (asked.does == "help") {
             out << usage(argc > 0 ? argv[0] : "tool");
             return 0;
         }
         if (asked.is_offline)
             return folder_commands{asked, make_member, parts.codec, out, err}.run();
+        // Only members that have chosen plain text answer a tool without a cipher.
+        if (!parts.cipher && !asked.settings.encrypt) asked.settings.encrypt = encryption::off;
         visit cluster(asked, make_node, parts.cipher, parts.configure, err);
         return cluster_commands{asked, cluster, out, err}.run();
     } catch (const usage_error& wrong) {

@@ -103,7 +103,9 @@ inline int voters_tool(int argc, const char* const* argv, const cipher_factory& 
     detail::option_reader options(argc - words, argv + words);
     detail::cluster_access access;
     access.read(options);
-    if (access.settings.encrypt != encryption::off && !cipher)
+    // Only members that have chosen plain text answer a tool without a cipher.
+    if (!cipher && !access.settings.encrypt) access.settings.encrypt = encryption::off;
+    if (!cipher && access.settings.encrypt != encryption::off)
         throw detail::usage_error("--encrypt: this tool has no cipher; pass one to voters_tool");
     access.settings.name = "tool";
     host machine(access.settings, detail::tool_host_parts(cipher, err));

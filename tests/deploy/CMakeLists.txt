@@ -63,6 +63,8 @@ if(has_service AND EXISTS "${release}")
     joinery::joinery joinery::asio joinery::sodium joinery_httplib)
   set_target_properties(service_0_9 PROPERTIES EXPORT_COMPILE_COMMANDS OFF)
   joinery_deploy_test(labels_from_0_9 ON "" ${labels} "$<TARGET_FILE:service_0_9>")
+  joinery_deploy_test(encryption_from_0_9 ON "" "${Python3_EXECUTABLE}" -B encryption_upgrade.py
+    "$<TARGET_FILE:service>" "$<TARGET_FILE:service_0_9>")
 else()
   joinery_deploy_test(labels "${has_service}" "Python and examples/service"
     ${labels} "$<TARGET_FILE:service>")

@@ -102,7 +102,7 @@ def remove_dead_voters(cluster: Cluster) -> None:
 
     def tool(*words: str, secret: str = cluster.settings["SECRET"]) -> tuple[int, list[str]]:
         done = subprocess.run([cluster.program, "voters", *words, "--seed", survivor.listen,
-                               "--listen", "127.0.0.1:0", "--secret", secret, "--encrypt"],
+                               "--listen", "127.0.0.1:0", "--secret", secret],
                               stdout=subprocess.PIPE, text=True, check=False)
         return done.returncode, done.stdout.split()
 

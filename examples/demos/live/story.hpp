@@ -54,7 +54,6 @@ public:
             return path == "/windows" ? joinery::extras::http_page{"application/json", json()}
                                       : page_file(path);
         });
-        server_->allow_hosts({});
         return "http://127.0.0.1:" + std::to_string(server_->at().port()) + "/";
     }
 

@@ -56,7 +56,6 @@ void insert_rows(extras::sqlite_sink::transaction& db,
 int main(int argc, char** argv) try {
     ::prctl(PR_SET_PDEATHSIG, SIGKILL); // it never outlives the launcher
     extras::host host(argc, argv, "A worker of live_demo, which starts it.");
-    host.allow_status_hosts({});
     live::paced_log source = source_of(host);
     extras::sqlite_sink sink(host.argument("database"));
     sink.execute("CREATE TABLE IF NOT EXISTS statuses (start INTEGER, status, hits, bytes)");

@@ -27,7 +27,7 @@ def say(text: str) -> None:
     print(f"{time.monotonic() - BEGIN:6.1f} s  {text}", flush=True)
 
 
-def start(nodes: list[Node], options: str = "--encrypt") -> None:
+def start(nodes: list[Node], options: str = "") -> None:
     for node in nodes:
         node.start(*options.split())
     for node in nodes:
@@ -94,7 +94,7 @@ def bad_input(a: Node) -> None:
 def without_encryption(nodes: list[Node]) -> None:
     """The first address of the seed name has no process yet, so the others are needed."""
     first, *others = nodes
-    options = "--rate-limit 5 --max-entries 60"
+    options = "--encrypt off --rate-limit 5 --max-entries 60"
     capture = network.Capture(MARK)
     for node in others:
         node.start(*options.split())
@@ -111,7 +111,7 @@ def without_encryption(nodes: list[Node]) -> None:
     wait_for("the capture shows plain values", lambda: capture.found > 0)
     capture.stop()
     shut_down(nodes)
-    say(f"routes and limits hold; without --encrypt the capture shows {capture.found} values")
+    say(f"routes and limits hold; with --encrypt off the capture shows {capture.found} values")
 
 
 def kill_one(ledger: Ledger, victim: Node, others: list[Node]) -> None:

@@ -15,6 +15,7 @@
 #include <stream/worker.hpp>
 
 #include <algorithm>
+#include <array>
 #include <atomic>
 #include <chrono>
 #include <cstddef>
@@ -22,6 +23,7 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -49,7 +51,7 @@ struct cluster {
     std::mutex guard;
     std::set<std::string> logged; ///< "name event"
 
-    std::unique_ptr<extras::host> open(const std::string& name, mode encrypt,
+    std::unique_ptr<extras::host> open(const std::string& name, std::optional<mode> encrypt,
                                        const std::string& secret = "secret",
                                        const std::string& accepted = "") {
         const auto note = [this](const extras::log_record& each) {
@@ -142,6 +144,19 @@ TEST_CASE("Replicas behind address translation encrypt all that they send") {
     const auto capture = all.gateway.take_capture();
     check_sealed(capture);
     check_sizes(capture);
+}
+
+TEST_CASE("A host with a cipher requires encryption by default") {
+    cluster all;
+    const std::string data = "--data=" + all.place.path().string();
+    const std::array options{"cart", "--name=carl", "--listen=127.0.0.1:0", data.c_str()};
+    const extras::host from_options(options.size(), options.data(), {.cipher = sodium});
+    CHECK(from_options.settings().encrypt == mode::require);
+
+    const member anna(all.open("anna", std::nullopt), "classified a");
+    const member bert(all.open("bert", std::nullopt), "classified b");
+    REQUIRE(eventually([&] { return anna.knows() == 2 && bert.knows() == 2; }));
+    check_sealed(all.gateway.take_capture());
 }
 
 TEST_CASE("A cluster switches to encryption and back by rolling restarts") {

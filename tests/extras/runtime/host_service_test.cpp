@@ -194,7 +194,28 @@ TEST_CASE("The advertised address may be a name, and has the socket's port by de
     CHECK(program({}, {"--advertise=[::1]"}).says("address=[::1]:own\n"));
     CHECK(program({}, {"--advertise=[::1]:4"}).says("address=[::1]:4\n"));
     CHECK_FALSE(program({}, {"--advertise=localhost"}).says("loopback"));
-    CHECK(program({}, {"--listen=0.0.0.0:0", "--advertise=localhost"}).says("loopback address"));
+    CHECK(program({}, {"--listen=0.0.0.0:0", "--advertise=localhost", "--encrypt=off"})
+              .says("loopback address"));
+}
+
+TEST_CASE("Beyond the loopback, a host without a cipher starts only with --encrypt off") {
+    // The malformed seed stops a host that is about to open its socket.
+    const auto start = [](const std::string& listen, const std::string& encrypt) {
+        return program({{"SEED", "x"}, {"LISTEN", listen}, {"ENCRYPT", encrypt}}, {});
+    };
+    for (const std::string listen : {"0.0.0.0:0", "[::]:0", "192.0.2.1:0", "[2001:db8::1]:0"}) {
+        CAPTURE(listen);
+        const auto refused = start(listen, "");
+        CHECK(refused.code == 2);
+        CHECK_MESSAGE(refused.says("--encrypt off"), refused.output);
+        CHECK(start(listen, "off").says("SEED: not an ADDRESS:PORT"));
+
+        const scratch place;
+        CHECK_THROWS_WITH(extras::host({.listen = listen, .seeds = {"x"}, .data = place.path()}),
+                          doctest::Contains("--encrypt off"));
+    }
+    for (const char* listen : {"127.0.0.2:0", "[::1]:0", "[::ffff:127.0.0.1]:0"})
+        CHECK_MESSAGE(start(listen, "").says("SEED: not an ADDRESS:PORT"), listen);
 }
 
 TEST_CASE("A program cannot read the host's reserved options as its own") {
@@ -536,25 +557,27 @@ TEST_CASE("No error repeats the password of a URL or a connection string in a wr
     }
 }
 
-TEST_CASE("An empty start under the machine's name warns of each folder that no process uses") {
+TEST_CASE("A host without a name does not start empty beside a folder that no process uses") {
     const scratch place;
-    std::vector<std::string> warnings;
     const auto start = [&](const char* name) {
         auto chosen = settings(place);
         chosen.name = name;
-        const auto note = [&](const extras::log_record& each) {
-            if (each.event == "unused_folder") warnings.push_back(each.message);
-        };
-        return extras::host(chosen, {.logger = note});
+        return extras::host(chosen);
     };
+    const std::string former = place.path() / "former";
     std::filesystem::create_directory(place.path() / "lost+found");
     start("former");
-    const extras::host running = start("running");
-    CHECK(warnings.empty());
-    start("");
-    start("");
-    REQUIRE(warnings.size() == 1);
-    CHECK(warnings[0].find(place.path() / "former") != std::string::npos);
+    CHECK_THROWS_WITH(start(""), doctest::Contains(former.c_str()));
+    const auto second_try = program({{"DATA", place.path()}}, {});
+    CHECK(second_try.code == 2);
+    CHECK_MESSAGE((second_try.says(former) && second_try.says("--name")), second_try.output);
+
+    {
+        const extras::host running = start("former");
+        CHECK_NOTHROW(start(""));
+    }
+    CHECK_NOTHROW(start("")); // it has its folder now
+    CHECK_NOTHROW(start("new"));
 }
 
 /// Has `lines` to log, each of more than 1,000 bytes.

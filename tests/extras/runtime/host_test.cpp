@@ -124,6 +124,7 @@ TEST_CASE("Processes find each other by a seed, share a state and leave") {
     child third(place.path() / "3", [&] {
         auto chosen = settings(place, "carl");
         chosen.listen = "0.0.0.0:0"; // it does not know its own address
+        chosen.encrypt = extras::encryption::off;
         chosen.seeds = {address};
         return share(chosen, 3);
     });

@@ -81,9 +81,9 @@ struct machine {
     }
 };
 
-TEST_CASE_FIXTURE(machine, "the status server answers to any name by default") {
+TEST_CASE_FIXTURE(machine, "the status server on the loopback answers to no foreign name") {
     extras::host host(settings);
-    check_answers(host, {{"other.example", "200"}});
+    check_answers(host, {{"other.example", "421"}, {"localhost", "200"}, {"127.0.0.1", "200"}});
 }
 
 TEST_CASE_FIXTURE(machine, "allow_status_hosts leaves those names, localhost and IP addresses") {

@@ -71,7 +71,7 @@ TEST_CASE("Pages are served to GET, and everything else is refused") {
         auto client = connected(io, server);
         return answer(io, client, request);
     };
-    const std::string page = ask("GET /status?x=1 HTTP/1.1\r\nHost: here\r\n\r\n");
+    const std::string page = ask("GET /status?x=1 HTTP/1.1\r\nHost: localhost\r\n\r\n");
     CHECK(first_line(page) == "HTTP/1.1 200 OK");
     CHECK(page.find("Content-Type: application/json\r\nContent-Length: 3\r\n") !=
           std::string::npos);
@@ -170,14 +170,15 @@ TEST_CASE("A server that is gone leaves nothing behind") {
     CHECK(answer(io, client, "GET /status HTTP/1.1\r\n\r\n").find("200 OK") == std::string::npos);
 }
 
-TEST_CASE("Any Host is served until the allowed ones are named") {
+TEST_CASE("On the loopback, a Host is served only if it is localhost, an address or allowed") {
     asio::io_context io;
     extras::http_server server(io, any_port, pages);
     const auto status = [&](const std::string& header) {
         auto client = connected(io, server);
         return answer(io, client, "GET /status HTTP/1.1\r\n" + header + "\r\n\r\n").substr(9, 3);
     };
-    CHECK(status("Host: other.example") == "200");
+    CHECK(status("Host: worker.example") == "421");
+    CHECK(status("Host: localhost:9100") == "200");
     server.allow_hosts({"Worker.example"});
     for (const char* each : {"Host: worker.EXAMPLE:9100", "host:localhost", "Host: 127.0.0.1:80",
                              "Host: [::1]:80", "Accept: */*"})
@@ -203,7 +204,6 @@ TEST_CASE("OPTIONS gets the status of the page, without its text") {
 TEST_CASE("The lines of a request may end in a bare LF, wherever it is split") {
     asio::io_context io;
     extras::http_server server(io, any_port, pages, {.max_time = 1min, .max_silence = 1min});
-    server.allow_hosts({});
     const auto check = [&](std::string_view request, const std::string& status) {
         for (std::size_t split = 0; split < request.size(); ++split) {
             auto client = connected(io, server);

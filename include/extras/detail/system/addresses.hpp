@@ -50,6 +50,13 @@ std::string text_of(const Endpoint& at) {
     return at.address().is_v6() ? "[" + address + "]" + port : address + port;
 }
 
+/// Unlike Asio's function, this knows ::ffff:127.0.0.1.
+inline bool is_loopback(const asio::ip::address& address) {
+    if (address.is_v6() && address.to_v6().is_v4_mapped())
+        return asio::ip::make_address_v4(asio::ip::v4_mapped, address.to_v6()).is_loopback();
+    return address.is_loopback();
+}
+
 /// Parses the value of an option as a listen address.
 template <class Endpoint>
 Endpoint listening_at(const std::string& text, const std::string& option) {

@@ -37,7 +37,7 @@ class host_network {
 public:
     using bytes_view = std::span<const std::byte>;
 
-    /// Throws usage_error. Precondition: the arguments outlive it.
+    /// Throws usage_error. Preconditions: the arguments outlive it; settings.encrypt is set.
     host_network(asio::io_context& io, const host_settings& settings, const host_log& log)
         : settings_(settings), log_(log), socket_(open(io, settings)) {
         socket_.on_trouble([&log](const std::string& line) { log.warn("seed_lookup", line); });
@@ -69,7 +69,7 @@ public:
             if (got.status == gossip::receipt::status::foreign_cluster) refuse_stranger();
             if (got.status == gossip::receipt::status::unsupported &&
                 datagram_seal::looks_sealed(datagram))
-                refuse("encrypted_refused", "encrypts, and this process runs without --encrypt");
+                refuse("encrypted_refused", "encrypts, and this process runs with --encrypt off");
         }
     }
     /// If not, the io_context has a handler to run once a datagram comes.

@@ -83,6 +83,8 @@ struct machine {
         check_name(settings.name);
         check_label(settings.cluster);
         if (settings.threads == 0) settings.threads = std::thread::hardware_concurrency();
+        settings.encrypt = chosen_encryption();
+        if (has_default_name && !parts.backend && !has_url) refuse_unused_folders();
         network.emplace(io, settings, log);
         if (!settings.status.empty()) pages.listen(io, settings.status);
         identity.name = settings.name;
@@ -99,8 +101,6 @@ struct machine {
         choose_keys();
         if (parts.backend || has_url)
             pages.add_readiness_check([this] { return disk->is_failing() ? "writes fail" : ""; });
-        else if (has_default_name)
-            warn_of_unused_folders();
         has_url && !parts.is_ephemeral ? open_url() : open_disk(std::move(parts.backend));
         identity.entropy = random_bytes();
         identity.started_ms = wall_ms();
@@ -143,7 +143,10 @@ private:
     }
     void choose_keys() {
         read_accepted_secret();
-        choose_encryption();
+        if (settings.encrypt != encryption::off) {
+            network->use_cipher(identity, parts.cipher);
+            identity.overhead = datagram_seal::overhead;
+        }
         // Only the cipher tells the two apart. Engines agree on the secret for repair if all have
         // them in the same order.
         for (auto& other : identity.accepted_secrets)
@@ -157,23 +160,30 @@ private:
     } catch (const storage::store_failure& failed) {
         throw usage_error(std::string("--accept-secret: ") + failed.what());
     }
-    void choose_encryption() {
-        if (settings.encrypt == encryption::off) return;
-        if (!parts.cipher)
+    encryption chosen_encryption() const {
+        if (parts.cipher) return settings.encrypt.value_or(encryption::require);
+        if (settings.encrypt.value_or(encryption::off) != encryption::off)
             throw usage_error("--encrypt: this program has no cipher; it must give its host "
                               "one in extras::host_parts");
-        network->use_cipher(identity, parts.cipher);
-        identity.overhead = datagram_seal::overhead;
+        const auto at = listening_at<asio::ip::udp::endpoint>(settings.listen, "--listen");
+        if (!settings.encrypt && !is_loopback(at.address()))
+            throw usage_error("--listen: " + settings.listen +
+                              " is beyond the loopback, and this program has no cipher: give its "
+                              "host one in extras::host_parts, or pass --encrypt off to send plain "
+                              "text");
+        return encryption::off;
     }
 
     /// A recreated container keeps its volume but gets a new host name.
-    void warn_of_unused_folders() const {
+    void refuse_unused_folders() const {
         if (storage::posix_files().exists(settings.data / settings.name) != 0) return;
+        std::string folders;
         for (const std::string& each : unused_folders(settings.data))
-            log.warn("unused_folder",
-                     "starts empty under the machine's name, while no process uses " +
-                         (settings.data / each).string() +
-                         ": to continue with that, give its name with --name");
+            folders += (folders.empty() ? "" : ", ") + (settings.data / each).string();
+        if (!folders.empty())
+            throw usage_error("--name is missing, and no process uses " + folders +
+                              ": give a folder's name to continue with it, or a new name to start "
+                              "empty");
     }
     void warn(const secret_file& secret) const {
         for (const std::string& each : options.unknown_variables())

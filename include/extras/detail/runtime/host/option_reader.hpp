@@ -42,9 +42,10 @@ inline constexpr std::string_view host_options = R"(
   --cluster LABEL        keeps clusters apart that share a secret (default: joinery)
   --accept-cluster LABEL also lets in processes of that label. To change the label of a running
                          cluster, restart all processes with the old one here, then without
-  --encrypt [MODE]       encrypts datagrams with a key derived from the secret. To switch a running
-                         cluster, restart all processes with accept, then send, then require
-                         (default: off; without MODE: require)
+  --encrypt [MODE]       off, accept, send or require: encrypts datagrams with a key derived from
+                         the secret (default: require). A program without a cipher has only off,
+                         and needs this option to listen beyond the loopback. To switch a running
+                         cluster, restart all processes with each mode in turn
   --status PORT          serves a picture of the cluster, /status, /metrics, /healthz and /readyz
                          over HTTP on this machine alone; ADDRESS:PORT serves them to others
   --log-format FORMAT    brief, text (with time, level and event) or json (default: brief)
@@ -155,7 +156,7 @@ public:
     void read_encrypt(host_settings& into) {
         if (!given_.has("encrypt") && given_.has_bare("encrypt"))
             into.encrypt = encryption::require;
-        else
+        else if (given_.has("encrypt") || variables_.contains(variable_of("encrypt")))
             into.encrypt = choice<encryption>("encrypt", {"off", "accept", "send", "require"});
     }
     void read_log_format(host_settings& into) {
