@@ -68,7 +68,8 @@ struct environment {
     }
     crdt::stamp_t next_stamp(const value& space) {
         if (is_ahead(greatest_stamp) || greatest_stamp == ~crdt::stamp_t{0}) greatest_stamp = 0;
-        greatest_stamp = (std::max)(greatest_stamp + 1, crdt::hybrid_clock().tick(date_ms()));
+        const crdt::stamp_t present = crdt::hybrid_clock().tick(date_ms());
+        greatest_stamp = (std::max)(greatest_stamp + 1, present);
         // A space with a stamp from a wrong clock would hide the write.
         return latest_stamp < greatest_stamp ? greatest_stamp
                                              : (std::max)(greatest_stamp, space.max_stamp() + 1);
