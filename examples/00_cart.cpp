@@ -15,8 +15,8 @@ struct cart { // a struct of CRDTs is a CRDT
 };
 
 int main() {
-    const auto anna = crdt::replica_id::of("anna", 1); // a name, and a number for this start
-    const auto bert = crdt::replica_id::of("bert", 1);
+    const auto anna = crdt::replica_id::fresh(); // each writer has its own id
+    const auto bert = crdt::replica_id::fresh();
     cart a;
     cart b;
     a.items.add(anna, "milk");

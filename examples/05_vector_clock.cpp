@@ -18,8 +18,8 @@ std::string_view relation(const crdt::version_vector& a, const crdt::version_vec
 }
 
 int main() {
-    const auto paris = crdt::replica_id::of("paris", 1); // a name and an incarnation
-    const auto tokyo = crdt::replica_id::of("tokyo", 1);
+    const auto paris = crdt::replica_id::fresh();
+    const auto tokyo = crdt::replica_id::fresh();
     crdt::version_vector in_paris, in_tokyo;
 
     in_paris.increment(paris); // each local event ticks the node's own entry

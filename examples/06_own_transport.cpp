@@ -9,7 +9,6 @@
 #include <array>
 #include <chrono>
 #include <iostream>
-#include <random>
 #include <span>
 #include <stdexcept>
 #include <string>
@@ -131,9 +130,7 @@ int main(int argc, char** argv) try {
         stream.handshake(ssl::stream_base::client);
     }
 
-    std::random_device entropy; // an engine stores nothing, so each start is a new incarnation
-    const auto random = [&] { return std::uniform_int_distribution<std::uint64_t>()(entropy); };
-    set_engine engine({.name = role, .incarnation = random(), .seeds = {"peer"}}, random());
+    set_engine engine({.name = role, .seeds = {"peer"}});
     engine.update([&](auto& items, auto me) { return items.add(me, item); });
     run(engine, stream, io);
 } catch (const std::exception& error) {

@@ -11,7 +11,6 @@
 #include <iostream>
 #include <map>
 #include <queue>
-#include <random>
 #include <string>
 #include <vector>
 
@@ -31,8 +30,8 @@ void print(const std::string& label, const cart& value) {
 }
 
 bool merge_by_hand() {
-    const auto anna = crdt::replica_id::of("anna", 1); // a name and an incarnation
-    const auto bert = crdt::replica_id::of("bert", 1);
+    const auto anna = crdt::replica_id::fresh(); // each writer has its own id
+    const auto bert = crdt::replica_id::fresh();
     cart a;
     cart b;
     a.items.add(anna, "milk");
@@ -59,12 +58,8 @@ struct cluster {
     gossip::time_point now;
     bool is_partitioned = false;
 
-    gossip::engine<cart>& start(gossip::config config) {
-        // A new replica id at each start.
-        std::random_device entropy;
-        config.incarnation = std::uniform_int_distribution<std::uint64_t>()(entropy);
-        const std::uint64_t random_seed = engines.size(); // fixed, so that every run is the same
-        return engines.try_emplace(config.name, config, random_seed).first->second;
+    gossip::engine<cart>& start(const gossip::config& config) {
+        return engines.try_emplace(config.name, config).first->second;
     }
 
     void step() {

@@ -6,7 +6,6 @@
 
 #include <iostream>
 #include <map>
-#include <random>
 #include <set>
 #include <string>
 #include <vector>
@@ -37,9 +36,8 @@ struct site {
 // One session. Questions and answers are bytes: if your network loses some, call retry() on the
 // reconciler after a timeout.
 bool compare(site& client, site& server) {
-    std::random_device random;
-    reconciler session(random());
-    const merkle::responder responder(random());
+    reconciler session;
+    const merkle::responder responder;
     const std::uint64_t client_id = 1; // any number that identifies the sender's address
     std::size_t traffic = 0;
 

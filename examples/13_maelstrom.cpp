@@ -119,13 +119,11 @@ private:
         // Members that were cut off are looked for every 50 intervals. The default, 200 ms, is too
         // slow here: Maelstrom wants all to be equal 10 s after it has healed the network.
         settings.interval = std::chrono::milliseconds(100);
-        // Without a disk each start is a new incarnation, so that no update has the id of another.
-        settings.incarnation = static_cast<std::uint64_t>(now_.time_since_epoch().count());
-        engine_.emplace(settings, settings.incarnation);
+        engine_.emplace(settings);
         return R"("type":"init_ok")";
     }
 
-    // No other incarnation has this replica's id.
+    // No other process has this replica's id.
     std::string new_id() {
         return '"' + std::to_string(engine_->self().value) + '-' + std::to_string(++ids_) + '"';
     }

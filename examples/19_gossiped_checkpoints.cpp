@@ -60,8 +60,8 @@ struct worker {
     std::uint64_t stable_total = 0; // of all partitions
 
     worker(const gossip::config& config, blob& own_disk)
-        : partition(config.name), disk(own_disk), engine(config, config.incarnation) {
-        if (!disk.empty()) engine.restore(disk, config.incarnation);
+        : partition(config.name), disk(own_disk), engine(config) {
+        if (!disk.empty()) engine.restore(disk);
         engine.catch_up(partitions.size());
     }
 
@@ -150,10 +150,9 @@ struct cluster {
     std::map<std::string, blob> disks;
     std::map<std::string, worker> workers;
     gossip::time_point now;
-    std::uint64_t starts = 0; // each start needs a new incarnation, which is also its random seed
 
     void start(const std::string& name) {
-        const gossip::config config{.name = name, .incarnation = ++starts, .seeds = partitions};
+        const gossip::config config{.name = name, .seeds = partitions};
         workers.try_emplace(name, config, disks[name]);
     }
 

@@ -5,7 +5,6 @@
 #include <joinery/gossip/engine.hpp>
 
 #include <array>
-#include <random>
 
 namespace crdt = joinery::crdt;
 namespace gossip = joinery::gossip;
@@ -13,17 +12,6 @@ namespace gossip = joinery::gossip;
 using cart = crdt::or_set<std::string>;
 
 namespace {
-
-gossip::config config_of(const std::string& address, const std::vector<std::string>& seeds) {
-    gossip::config made;
-    made.name = made.address = address;
-    made.seeds = seeds;
-    std::random_device entropy;
-    std::uniform_int_distribution<std::uint64_t> random;
-    made.incarnation = random(entropy); // a new replica id at each start
-    for (std::byte& each : made.entropy) each = static_cast<std::byte>(random(entropy));
-    return made;
-}
 
 gossip::time_point time_of(shared_cart::clock::time_point now) {
     return gossip::time_point(now.time_since_epoch());
@@ -36,7 +24,8 @@ struct shared_cart::engine : gossip::engine<cart> {
 };
 
 shared_cart::shared_cart(const std::string& address, const std::vector<std::string>& seeds)
-    : engine_(std::make_unique<engine>(config_of(address, seeds), std::random_device{}())) {}
+    : engine_(std::make_unique<engine>(
+          gossip::config{.name = address, .address = address, .seeds = seeds})) {}
 shared_cart::~shared_cart() = default;
 
 void shared_cart::add(const std::string& item) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "../containers/column.hpp"
+#include "../wire/random_seed.hpp"
 #include "detail/exchange.hpp"
 #include "detail/frame.hpp"
 #include "detail/opening.hpp"
@@ -52,7 +53,7 @@ public:
     };
 
     /// The salt is fresh for each session and not to be guessed.
-    explicit reconciler(std::uint64_t salt, const options& allowed = {})
+    explicit reconciler(std::uint64_t salt = wire::random_seed(), const options& allowed = {})
         : allowed_(allowed), salt_(salt) {
         allowed_.frame_limit = std::max<std::size_t>(allowed_.frame_limit, 256);
     }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "../containers/column.hpp"
+#include "../wire/random_seed.hpp"
 #include "detail/exchange.hpp"
 #include "detail/frame.hpp"
 #include "detail/opening.hpp"
@@ -39,7 +40,7 @@ public:
     };
 
     /// The secret is fresh at each start of the process and not to be guessed.
-    explicit responder(std::uint64_t secret, const options& allowed = {})
+    explicit responder(std::uint64_t secret = wire::random_seed(), const options& allowed = {})
         : allowed_(allowed), secret_(secret) {
         allowed_.frame_limit = std::max<std::size_t>(allowed_.frame_limit, 256);
     }

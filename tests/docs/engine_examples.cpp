@@ -2,7 +2,6 @@
 // The fixture for the examples of docs/core/engine.md.
 #include "own_folder.hpp"
 
-#include <cstdint>
 #include <string>
 
 #include <crdt/g_counter.hpp>
@@ -20,14 +19,12 @@ struct cart {
     crdt::g_counter visits;
 };
 
-constexpr std::uint64_t seed = 1;
-
 struct surroundings : docs_test::own_folder {
     surroundings() {
         engine.update(&cart::items, [](auto& items, auto self) { return items.add(self, "tea"); });
     }
 
-    gossip::engine<cart> engine{{.name = "bert"}, seed};
+    gossip::engine<cart> engine{{.name = "bert"}};
 };
 
 #if __has_include("engine_examples.inc")

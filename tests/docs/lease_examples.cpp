@@ -15,7 +15,6 @@
 namespace lease_examples {
 
 #if __has_include("lease_examples.inc")
-namespace wire = joinery::wire;
 
 TEST_CASE("the id stays after a clean exit, and only then") {
     disk = {};
@@ -84,9 +83,8 @@ TEST_CASE("no write is lost, whatever crashes and whichever backup is restored")
 
 /// Anna runs under the page's function, and Bert stays up.
 struct two_members {
-    gossip::engine<cart> bert{{.name = "bert"}, 1};
+    gossip::engine<cart> bert{{.name = "bert"}};
     gossip::time_point now;
-    std::uint64_t seed = 1;
     crdt::replica_id last_id;            ///< of Anna, at the end of her last run
     std::set<gossip::event_kind> events; ///< of that run
 
@@ -121,7 +119,7 @@ struct two_members {
             run_ten_seconds(anna, on_event);
             last_id = anna.self();
         };
-        example_2::run_member({.name = "anna", .seeds = {"bert"}}, ++seed, 2);
+        example_2::run_member({.name = "anna", .seeds = {"bert"}});
     }
 };
 
@@ -165,7 +163,7 @@ TEST_CASE_FIXTURE(two_members, "an engine that saves before it sends keeps its i
         run_ten_seconds(anna, on_event);
         throw crash();
     };
-    CHECK_THROWS_AS(example_2::run_member({.name = "anna", .seeds = {"bert"}}, ++seed, 2), crash);
+    CHECK_THROWS_AS(example_2::run_member({.name = "anna", .seeds = {"bert"}}), crash);
     count_one_visit();
     CHECK(last_id == first_id);
     CHECK(bert.state().value() == 3);
@@ -173,7 +171,7 @@ TEST_CASE_FIXTURE(two_members, "an engine that saves before it sends keeps its i
 
 TEST_CASE_FIXTURE(two_members, "an engine that has not caught up stores no state") {
     run_loop = [&](gossip::engine<cart>& anna, const event_handler&) { anna.tick(now); };
-    example_2::run_member({.name = "anna", .seeds = {"bert"}}, seed, 2);
+    example_2::run_member({.name = "anna", .seeds = {"bert"}});
     CHECK(disk.file.state.empty());
 }
 #endif

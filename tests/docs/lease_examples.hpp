@@ -19,6 +19,7 @@ namespace lease_examples {
 
 namespace crdt = joinery::crdt;
 namespace gossip = joinery::gossip;
+namespace wire = joinery::wire;
 
 using cart = crdt::g_counter;
 using event_handler = std::function<void(const gossip::event&)>;
