@@ -168,12 +168,6 @@ TEST_CASE_FIXTURE(two_members, "an engine that saves before it sends keeps its i
     CHECK(last_id == first_id);
     CHECK(bert.state().value() == 3);
 }
-
-TEST_CASE_FIXTURE(two_members, "an engine that has not caught up stores no state") {
-    run_loop = [&](gossip::engine<cart>& anna, const event_handler&) { anna.tick(now); };
-    example_2::run_member({.name = "anna", .seeds = {"bert"}});
-    CHECK(disk.file.state.empty());
-}
 #endif
 
 } // namespace lease_examples

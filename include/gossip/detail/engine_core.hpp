@@ -75,6 +75,10 @@ public:
     // Readiness
     virtual void catch_up(std::size_t expect, bool has_presence) = 0;
     virtual bool caught_up() const = 0;
+    /// Whether it has started empty, and has not caught up since.
+    virtual bool is_blank() const = 0;
+    /// The state that was loaded is that of such an engine.
+    virtual void stay_blank() = 0;
 
     // Stamps
     virtual crdt::stamp_t next_stamp(std::uint64_t wall_ms) = 0;

@@ -106,6 +106,8 @@ public:
         readiness_.begin(parts, {expect, has_presence});
     }
     bool caught_up() const override { return readiness_.is_caught_up(parts); }
+    bool is_blank() const override { return (parts.behind & standing::blank) != 0; }
+    void stay_blank() override { readiness_.on_restore(parts); }
 
     crdt::stamp_t next_stamp(std::uint64_t wall_ms) override {
         return parts.merger.next_stamp(parts.peers, wall_ms);

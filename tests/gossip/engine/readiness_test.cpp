@@ -114,6 +114,23 @@ TEST_CASE("empty engines wait while the member that has the state is out of reac
     CHECK(all[1].state().size() >= 500);
 }
 
+TEST_CASE("the snapshot of an engine that never caught up does not pass for the cluster's state") {
+    cluster all;
+    all.found(500);
+    all.net.partition({{2}});
+    all.restart(0);
+    all.write(0, 1);
+    const auto partial = all[0].snapshot();
+    all.restart(0);
+    all[0].restore(partial, ++all.starts);
+    all.restart(1);
+    CHECK(!all.catches_up(1, 2min));
+    CHECK(all[1].state().size() == 1);
+    all.net.heal();
+    REQUIRE(all.catches_up(1, 30s));
+    CHECK(all[1].state().size() == 501);
+}
+
 TEST_CASE("an engine that has loaded a stored state is the source for empty ones") {
     cluster all;
     all.found(500);
