@@ -92,7 +92,7 @@ def failures(bases: dict[Path, Path | None], compiler: list[str], folder: Path) 
 
 
 def changed(public: list[Path]) -> list[Path]:
-    """Those that differ from the last release, or all if git cannot tell. A private header that
+    """Those that differ from the checked commit, or all if git cannot tell. A private header that
     differs selects the smallest public one that includes it."""
     try:
         names = subprocess.check_output(ROOT / "tests/style/changed_files.sh", text=True)

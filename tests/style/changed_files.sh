@@ -1,14 +1,10 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
-# Usage: changed_files.sh [--since-lint]
-# Prints the files that differ from the last release, or from a commit that clang-tidy has passed,
-# untracked ones too. Fails if git cannot tell, as in a shallow clone; the caller then checks all.
+# Prints the files that differ from a commit on which the stage `headers` has passed, untracked ones
+# too. Fails if git cannot tell, as in a shallow clone; the caller then checks all.
 set -e
-last_release=630aeaba
-last_linted=72fb12b6
+last_checked=5af55d30
 
-base=$last_release
-if [ "$1" = --since-lint ]; then base=$last_linted; fi
 cd "$(dirname "$0")/../.."
-git diff --name-only --relative --diff-filter=d "$base" --
+git diff --name-only --relative --diff-filter=d "$last_checked" --
 git ls-files --others --exclude-standard

@@ -10,7 +10,7 @@ list(REMOVE_ITEM sources ${older} ${LEFT_OUT})
 
 # Tests and examples that have passed are not read again, nor with ONLY_CHANGED such headers, unless
 # the checks have changed or git cannot tell.
-execute_process(COMMAND "${CMAKE_CURRENT_LIST_DIR}/changed_files.sh" --since-lint
+execute_process(COMMAND "${CMAKE_CURRENT_LIST_DIR}/changed_files.sh"
   RESULT_VARIABLE git_failed OUTPUT_VARIABLE differing ERROR_QUIET)
 string(REPLACE "\n" ";" differing "${differing}")
 
