@@ -6,7 +6,6 @@
 #include <iostream>
 #include <mosquitto.h>
 #include <poll.h>
-#include <random>
 #include <set>
 #include <unistd.h>
 
@@ -24,19 +23,26 @@ struct member {
 
 member make_member(const std::vector<std::string>& names) { // its own name comes first
     for (const std::string& name : names)
-        if (name.empty() || name.find_first_of("/+#") != std::string::npos)
-            throw std::runtime_error("bad name '" + name + "': it is empty or has /, + or #");
-    std::random_device device;
-    std::uniform_int_distribution<std::uint64_t> draw;
-    gossip::config config{.name = names.front(), .incarnation = draw(device), .seeds = names};
-    for (std::byte& each : config.entropy) each = static_cast<std::byte>(draw(device));
-    return {config.name, {config, draw(device)}};
+        if (name.empty() || name.find_first_of("/+#") != std::string::npos ||
+            mosquitto_validate_utf8(name.data(), int(name.size())) != MOSQ_ERR_SUCCESS)
+            throw std::runtime_error("bad name '" + name + "': use UTF-8 text without /, + or #");
+    return {names.front(), gossip::engine<item_set>({.name = names.front(), .seeds = names})};
+}
+
+void check(int result, const char* action) {
+    if (result == MOSQ_ERR_SUCCESS) return;
+    const char* const cause = mosquitto_strerror(result); // it reads errno
+    std::clog << "cannot " << action << ": " << cause << '\n';
 }
 
 void on_connect(mosquitto* client, void* self, int result) { // a new session has no subscription
     std::clog << mosquitto_connack_string(result) << '\n';
     const std::string inbox = "joinery/" + static_cast<member*>(self)->name + "/+";
-    mosquitto_subscribe(client, nullptr, inbox.c_str(), 0);
+    if (result == 0) check(mosquitto_subscribe(client, nullptr, inbox.c_str(), 0), "subscribe");
+}
+
+void on_subscribe(mosquitto*, void*, int, int count, const int* granted) {
+    if (count == 1 && *granted == 0x80) check(MOSQ_ERR_ACL_DENIED, "subscribe");
 }
 
 void on_message(mosquitto*, void* self, const mosquitto_message* message) {
@@ -75,7 +81,7 @@ void run(member& self, mosquitto* client, const char* host, int port) {
     for (bool has_input = true, has_left = false; !has_left;) {
         if (mosquitto_socket(client) < 0 && now() >= next_connect) {
             std::clog << "connecting to " << host << ':' << port << '\n';
-            mosquitto_connect_async(client, host, port, /*keepalive=*/10);
+            check(mosquitto_connect(client, host, port, /*keepalive=*/10), "connect");
             next_connect = now() + 1s;
         }
         engine.tick(now());
@@ -112,6 +118,7 @@ int main(int argc, char** argv) try {
     const std::unique_ptr<mosquitto, void (*)(mosquitto*)> client(
         mosquitto_new(nullptr, /*clean_session=*/true, &self), mosquitto_destroy);
     mosquitto_connect_callback_set(client.get(), on_connect);
+    mosquitto_subscribe_callback_set(client.get(), on_subscribe);
     mosquitto_message_callback_set(client.get(), on_message);
     run(self, client.get(), argv[1], port);
 } catch (const std::exception& error) {

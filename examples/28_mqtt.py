@@ -65,7 +65,7 @@ class Cluster:
         config = folder / "mosquitto.conf"
         config.write_text(f"listener {port} 127.0.0.1\nallow_anonymous true\n")
         self.broker_command = [mosquitto, "-c", str(config)]
-        self.member_command = [program, "127.0.0.1", str(port)]
+        self.member_command = [program, "localhost", str(port)]  # ::1 may come first, and refuse
         self.folder = folder
         self.processes: list[Process] = []
 
@@ -92,10 +92,13 @@ def converge(items: set[str], *members: Process) -> None:
 
 
 def refuses_bad_names(cluster: Cluster) -> None:
-    for bad in ("", "a/b", "+", "a#"):
+    latin_1 = "j\udcfcrgen"
+    for bad in ("", "a/b", "+", "a#", "a\tb", latin_1):
         for names in ([bad, "anna"], ["anna", bad]):
             command = [*cluster.member_command, *names]
-            done = subprocess.run(command, capture_output=True, text=True, timeout=TIMEOUT)
+            done = subprocess.run(
+                command, capture_output=True, errors="surrogateescape", timeout=TIMEOUT
+            )
             assert done.returncode == 1 and f"bad name '{bad}'" in done.stderr, done
 
 
@@ -106,7 +109,7 @@ def survives_faults(cluster: Cluster) -> None:
     bert.enter("eggs\n")
     cleo.enter("tea\nhalf a li")
     for member in (anna, bert, cleo):
-        member.wait_for_log("connecting", times=2)
+        member.wait_for_log("Connection refused", times=2)
     printed_too_early = anna.states() + bert.states() + cleo.states()
     broker = cluster.start_broker()
     converge({"milk", "eggs", "tea"}, anna, bert, cleo)
