@@ -2,6 +2,7 @@
 // Has generated cases.
 // Keys and elements that are equal and have other bytes: names in which case does not count.
 #include <algorithm>
+#include <array>
 #include <cctype>
 #include <compare>
 #include <cstddef>
@@ -16,6 +17,8 @@
 #include <crdt/g_set.hpp>
 #include <crdt/lww_map.hpp>
 #include <crdt/max_register.hpp>
+#include <crdt/or_map.hpp>
+#include <crdt/or_set.hpp>
 #include <testing/laws.hpp>
 
 #include "../../cases.hpp"
@@ -87,6 +90,48 @@ void check_laws(Step step) {
     }
 }
 
+// An index follows merges by changes(), and updates by cancelled() and touched(), as an engine's.
+template <class S, class Step>
+void check_index(Step step) {
+    using joinery::wire::digest;
+    const auto live = joinery::testing::entry_laws<S>::live;
+    for (std::uint64_t seed = 1; seed <= joinery_test::share_of(4000U); ++seed) {
+        CAPTURE(seed);
+        rng random(seed);
+        std::array<S, 3> states;
+        for (int turn = 0; turn < 60; ++turn) {
+            const auto who = static_cast<std::size_t>(random.below(3));
+            S& state = states[who];
+            auto index = live(state);
+            const auto set = [&](crdt::entry_id id, const digest& now) {
+                index.erase(id);
+                if (!now.zero()) index.emplace(id, now);
+            };
+            const S other = states[(who + 1) % 3];
+            if (random.chance(1, 3)) {
+                crdt::changes(state, other, [&](auto id, const digest& old, const digest& now) {
+                    CHECK(old == (index.contains(id) ? index.at(id) : digest{}));
+                    set(id, now);
+                });
+                state.merge(other);
+            } else {
+                S delta = step(state, crdt::replica_id{who + 1}, random);
+                while (random.chance(1, 3))
+                    crdt::extend(delta, step(state, crdt::replica_id{who + 1}, random));
+                if (!crdt::cancelled(state, delta, set)) continue;
+                crdt::touched(state, delta, set);
+            }
+            REQUIRE(index == live(state));
+        }
+    }
+}
+
+using logins = crdt::or_set<login>;
+
+logins change_logins(logins& s, crdt::replica_id self, rng& random) {
+    return random.chance(1, 3) ? s.remove(self, drawn(random)) : s.add(self, drawn(random));
+}
+
 } // namespace
 
 TEST_CASE("of equal elements the lesser bytes stay, by all laws") {
@@ -133,6 +178,27 @@ TEST_CASE("the key of an expiring_map has the bytes of its winning write, by all
         const auto stamp = random.below(8) << 16U;
         return s.put(self, stamp, drawn(random), 1);
     });
+}
+
+TEST_CASE("an index follows a set and a map whose equal keys have other bytes") {
+    check_index<logins>(change_logins);
+    using groups = crdt::or_map<login, logins>;
+    check_index<groups>([](groups& s, crdt::replica_id self, rng& random) {
+        if (random.chance(1, 5)) return s.erase(self, drawn(random));
+        return s.update(self, drawn(random), [&](logins& members, auto id) {
+            return change_logins(members, id, random);
+        });
+    });
+}
+
+TEST_CASE("equal sets have equal entries, whichever spelling came first") {
+    logins a, b;
+    for (int n = 0; n < 100; ++n) {
+        a.add({1}, {std::to_string(n) + 'a'});
+        b.add({2}, {std::to_string(n) + 'A'});
+    }
+    const auto live = joinery::testing::entry_laws<logins>::live;
+    CHECK(live(crdt::join(a, b)) == live(crdt::join(b, a)));
 }
 
 } // namespace equal_keys_test

@@ -176,14 +176,13 @@ TEST_CASE("a dot that was used twice moves between long keys, and may empty one"
     CHECK(one == other);
 }
 
-TEST_CASE("equal long keys with other bytes each name their own entries") {
+TEST_CASE("the changes below a long key name it as the map has it, whatever the delta says") {
     nested mine, theirs;
     add(mine, ada, long_name(0, 'a'), {"key"}, 1);
     const nested erased = nested(mine).clear(ada);
-    const nested added = add(theirs, bert, long_name(0, 'b'), {"key"}, 2);
+    add(theirs, bert, long_name(0, 'b'), {"key"}, 2);
     theirs.merge(erased);
-    CHECK(changes_of(mine, theirs) ==
-          std::vector{changes_of(mine, erased).at(0), changes_of(mine, added).at(0)});
+    check_changes(mine, theirs);
 }
 
 } // namespace long_keys_test

@@ -6,6 +6,9 @@
 #include <crdt/rewind_stamps.hpp>
 #include <doctest/doctest.h>
 
+#include <array>
+#include <compare>
+#include <random>
 #include <sstream>
 #include <stdexcept>
 
@@ -32,6 +35,38 @@ TEST_CASE("a few changes take four round trips, and equal documents one") {
     CHECK(second.status == sync_status::done);
     CHECK(second.round_trips == 1);
     CHECK(second.traffic <= 64);
+}
+
+/// Its order ignores case.
+struct letter {
+    BOOST_HANA_DEFINE_STRUCT(letter, (char, value));
+    auto operator<=>(const letter& other) const { return (value | ' ') <=> (other.value | ' '); }
+    bool operator==(const letter& other) const { return std::is_eq(*this <=> other); }
+};
+
+TEST_CASE("documents converge although equal keys have other bytes") {
+    using letters = crdt::or_map<letter, crdt::or_set<letter>>;
+    for (unsigned seed = 0; seed < 100; ++seed) {
+        CAPTURE(seed);
+        std::mt19937 chance(seed);
+        const auto any_letter = [&] { return letter{"aAbB"[chance() % 4]}; };
+        const auto change = [&](auto& set, auto id) {
+            return chance() % 3 == 0 ? set.remove(id, any_letter()) : set.add(id, any_letter());
+        };
+        std::array<gossip::document<letters>, 2> devices;
+        gossip::document<letters> server;
+        for (int step = 0; step < 20; ++step) {
+            const std::size_t who = chance() % 2;
+            devices[who].update(who == 0 ? phone : laptop, [&](letters& all, auto id) {
+                return all.update(id, any_letter(), change);
+            });
+            if (chance() % 3 == 0) sync_with(devices[who], server);
+        }
+        // A merge can give an entry a third id, under which only the next sync finds it.
+        for (const std::size_t who : {0U, 0U, 1U, 1U, 0U})
+            CHECK(sync_with(devices[who], server).status == sync_status::done);
+        CHECK(devices[0].state() == devices[1].state());
+    }
 }
 
 TEST_CASE("a new process may answer each request (rule Y1)") {

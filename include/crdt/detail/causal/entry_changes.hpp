@@ -18,9 +18,8 @@ public:
 
     template <class F>
     void tell(entry_id path, F& f) const {
-        if (tell_by_entry(path, f, keyed_store<Store>)) return;
-        if constexpr (keyed_store<Store>)
-            if (!tell_by_key(path, f)) tell_by_entry(path, f, false);
+        if (tell_by_entry(path, f)) return;
+        if constexpr (keyed_store<Store>) tell_by_key(path, f);
     }
 
 private:
@@ -42,49 +41,41 @@ private:
         });
     }
 
-    /// Returns false without calling f if `leaves_long_keys` is set and a key is long.
+    /// Returns false without calling f if a key is long.
     template <class F>
-    bool tell_by_entry(entry_id path, F& f, bool leaves_long_keys) const {
+    bool tell_by_entry(entry_id path, F& f) const {
         containers::tree_map<entry_name<view>, added_dots<view>> named;
         bool is_left = false;
         for_each_moved([&](const dot& d, const view& v, bool comes) {
-            is_left = is_left || (leaves_long_keys && names_by_key<Store>::has_long_key(v));
+            is_left = is_left || names_by_key<Store>::has_long_key(v);
             if (is_left) return;
             auto& added = named[{v}];
             if (comes) added.emplace_back(d, v);
         });
         if (is_left) return false;
-        for (const auto& [name, added] : named) {
-            const auto now = version(name.view), then = version_after(name.view, added);
-            if (now != then) tell_entry(f, path, name.view, now, then);
-        }
-        return true;
-    }
-    wire::digest version(const view& named) const {
-        return entry_version(named, [&](auto f) { mine_.for_leaf(named, f); });
-    }
-    wire::digest version_after(const view& named, const added_dots<view>& added) const {
         const auto stays = [&](const dot& d, const view& v) {
             if (!their_seen_.contains(d)) return true;
             const auto other = theirs_.at(d);
             return other && compare_views(v, *other) >= 0;
         };
-        return entry_version(
-            named, [&](auto f) { detail::for_dots_after(mine_, named, added, stays, f); });
+        const auto version = [](const view& v, auto for_dots) {
+            return entry_version(v, for_dots);
+        };
+        for (const auto& [name, added] : named)
+            detail::tell_change(mine_, name.view, added, stays, version, path, f);
+        return true;
     }
 
-    /// Makes the same calls of f. Returns false without any if equal keys have different bytes.
+    /// Makes the same calls of f.
     template <class F>
-    bool tell_by_key(entry_id path, F& f) const {
+    void tell_by_key(entry_id path, F& f) const {
         names_by_key<Store> names;
         containers::tree_set<dot> gone;
-        bool is_whole = true;
         for_each_moved([&](const dot& d, const view& v, bool comes) {
-            is_whole = is_whole && names.note(v, comes ? &d : nullptr);
+            names.note(v, comes ? &d : nullptr);
             if (!comes) gone.insert(d);
         });
-        if (is_whole) names.tell(mine_, path, {}, gone, f);
-        return is_whole;
+        names.tell(mine_, path, {}, gone, f);
     }
 
     const Store& mine_;

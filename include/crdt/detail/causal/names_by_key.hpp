@@ -5,6 +5,7 @@
 #include "../../../containers/search_tree.hpp"
 #include "dot_pass.hpp"
 #include "entry_versions.hpp"
+#include "spellings.hpp"
 
 #include <utility>
 
@@ -27,6 +28,24 @@ void for_dots_after(const Store& store, const View& named, const added_dots<View
     for (; next != added.end(); ++next) f(next->first, next->second);
 }
 
+/// Calls f(id, old version, new version) if that changes the entry, and twice if it gets another
+/// id. version(view, for_dots) is as entry_version.
+template <class Store, class View, class Stays, class Version, class F>
+void tell_change(const Store& store, const View& named, const added_dots<View>& added, Stays stays,
+                 Version version, entry_id path, F& f) {
+    const auto before = [&](auto each) { store.for_leaf(named, each); };
+    const auto after = [&](auto each) { detail::for_dots_after(store, named, added, stays, each); };
+    const View old_name = detail::first_view(named, before);
+    const View new_name = detail::under_held_keys(store, detail::first_view(named, after));
+    const wire::digest old = version(old_name, before), now = version(new_name, after);
+    if (old == now) return;
+    if (now.zero()) return tell_entry(f, path, old_name, old, now);
+    if (old.zero() || detail::keys_spelled_alike(old_name, new_name))
+        return tell_entry(f, path, new_name, old, now);
+    tell_entry(f, path, old_name, old, wire::digest{});
+    tell_entry(f, path, new_name, wire::digest{}, now);
+}
+
 /// The entries that a merge may change, below one key after the other. So a key is compared, hashed
 /// and looked up once, however many entries it leads to. This is the level below all keys.
 template <class Store>
@@ -36,12 +55,10 @@ class names_by_key {
 public:
     static bool has_long_key(const view&) { return false; }
 
-    /// Notes the entry of a view, and `added` as a dot of it unless that is null. False if a key is
-    /// equal to an earlier one but has other bytes: their entries have other ids.
-    bool note(const view& v, const dot* added) {
+    /// Notes the entry of a view, and `added` as a dot of it unless that is null.
+    void note(const view& v, const dot* added) {
         auto& dots = entries_[{v}];
         if (added != nullptr) dots.emplace_back(*added, v);
-        return true;
     }
     /// Calls f(id, old version, new version) for each entry that changes, in order. `keys` are the
     /// bytes of the keys that lead to `store`, and `gone` the dots that the merge takes from it.
@@ -49,19 +66,13 @@ public:
     void tell(const Store& store, entry_id path, const wire::detail::digest_prefix& keys,
               const containers::tree_set<dot>& gone, F& f) const {
         const auto stays = [&](const dot& d, const view&) { return !gone.contains(d); };
-        for (const auto& entry : entries_) {
-            const view& named = entry.first.view;
-            const auto version = [&](auto for_dots) {
-                wire::writer w;
-                write_entry(w, named, for_dots);
-                return w.size() == 0 ? wire::digest{} : keys.digest_with(w.bytes());
-            };
-            const auto now = version([&](auto each) { store.for_leaf(named, each); });
-            const auto then = version([&](auto each) {
-                detail::for_dots_after(store, named, entry.second, stays, each);
-            });
-            if (now != then) tell_entry(f, path, named, now, then);
-        }
+        const auto version = [&](const view& named, auto for_dots) {
+            wire::writer w;
+            write_entry(w, named, for_dots);
+            return w.size() == 0 ? wire::digest{} : keys.digest_with(w.bytes());
+        };
+        for (const auto& [name, added] : entries_)
+            detail::tell_change(store, name.view, added, stays, version, path, f);
     }
 
 private:
@@ -79,22 +90,20 @@ public:
         return detail::is_long_key(*v.key) || names_by_key<below>::has_long_key(v.below);
     }
 
-    bool note(const view& v, const dot* added) {
-        names_by_key<below>* const names = found_.get(*v.key, keys_, [&] {
-            auto& entry = *keys_.insert({v.key}).first;
-            return detail::spelled_alike(*entry.first.key, *v.key) ? &entry.second : nullptr;
-        });
-        return names != nullptr && names->note(v.below, added);
+    void note(const view& v, const dot* added) {
+        const auto names_below = [&] { return &keys_.insert({v.key}).first->second; };
+        found_.get(*v.key, keys_, names_below)->note(v.below, added);
     }
     template <class F>
     void tell(const Store& store, entry_id path, const wire::detail::digest_prefix& keys,
               const containers::tree_set<dot>& gone, F& f) const {
         const below none;
         for (const auto& [name, names] : keys_) {
-            const below* const held = dot_pass<Store>::map_in(store).below(*name.key);
-            const key_scope scope(f, path, *name.key);
-            names.tell(held != nullptr ? *held : none, scope.path,
-                       keys.followed_by(wire::encode_nested(*name.key)), gone, f);
+            const auto* const held = dot_pass<Store>::map_in(store).entries().entry_of(*name.key);
+            const key& spelled = held != nullptr ? held->first : *name.key;
+            const key_scope scope(f, path, spelled);
+            names.tell(held != nullptr ? held->second : none, scope.path,
+                       keys.followed_by(wire::encode_nested(spelled)), gone, f);
         }
     }
 

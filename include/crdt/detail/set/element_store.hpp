@@ -3,6 +3,7 @@
 
 #include "../../../containers/column.hpp"
 #include "../causal/dot_store.hpp"
+#include "../causal/spellings.hpp"
 #include "../container/cursors.hpp"
 #include "../container/payload_column.hpp"
 #include "element_body.hpp"
@@ -158,11 +159,15 @@ public:
                        });
                    });
     }
-    /// Calls f(view) once an element.
+    /// Calls f(view) once an element, as it is spelled under its first dot.
     template <class F>
     void for_each_leaf(F f) const {
+        const auto give_first = [&](const T& value) {
+            const view named = view_of(value);
+            f(detail::first_view(named, [&](auto each) { for_leaf(named, each); }));
+        };
         if (body_)
-            body_->for_each_element([&](const T& value) { f(view_of(value)); });
+            body_->for_each_element(give_first);
         else
             few_.for_each_element([&](const T& value) { f(view_of(value)); });
     }
