@@ -31,9 +31,11 @@ struct two_fields {
     }
 };
 
+using small_top = crdt::sized_top<10, 0>; // 100 counters
+
 struct four_fields {
     BOOST_HANA_DEFINE_STRUCT(four_fields, (crdt::g_counter, records),
-                             (crdt::hyperloglog<std::string>, keys), (crdt::top<10>, top_keys),
+                             (crdt::hyperloglog<std::string>, keys), (small_top, top_keys),
                              (crdt::quantiles, amounts));
     bool operator==(const four_fields&) const = default;
 

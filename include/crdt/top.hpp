@@ -4,6 +4,7 @@
 #include "detail/counter/replica_sketches.hpp"
 #include "top_sketch.hpp"
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <string>
@@ -23,12 +24,19 @@ public:
     static constexpr std::string_view schema_name = "top";
     using schema_parameters = typename top_sketch<K>::schema_parameters;
 
+    /// An empty sketch with as many counters as this type writes with.
+    static top_sketch<K> batch() {
+        top_sketch<K> empty;
+        empty.set_counters(Counters);
+        return empty;
+    }
+
     /// Counts a batch of any size and returns the delta, bottom for an empty batch.
-    Self add(replica_id self, const top_sketch<K>& batch) {
-        if (batch.max_error() == 0 && batch.value().empty()) return {};
+    Self add(replica_id self, const top_sketch<K>& counted) {
+        if (counted.max_error() == 0 && counted.value().empty()) return {};
         return this->change(self, [&](top_sketch<K>& own) {
             own.set_counters(Counters);
-            own.combine(batch);
+            own.combine(counted);
             own.set_counters(Counters);
         });
     }
@@ -69,7 +77,7 @@ private:
 } // namespace detail
 
 /// The K most frequent of the strings that all replicas have counted. A replica writes with
-/// m = 10 K counters, and reads all sizes.
+/// m = 4,096 counters, or 10 K if that is more, and reads all sizes.
 ///
 /// State      a top_sketch and its version for each replica.
 /// Join       replica by replica, the later version; of equal versions the greater bytes.
@@ -79,13 +87,14 @@ private:
 ///            O(replicas × m).
 /// Source     Misra and Gries 1982; Agarwal et al. 2012, Mergeable summaries.
 template <std::size_t K>
-class top : public detail::top_sketches<top<K>, K, 0> {
+class top : public detail::top_sketches<top<K>, K, (std::max)(10 * K, std::size_t{4096})> {
 public:
     top() = default;
     friend bool operator==(const top&, const top&) = default;
 };
 
-/// A top<K> that writes with m = `Counters`.
+/// A top<K> that writes with m = `Counters`. With 0, it writes as a plain top_sketch does: m is
+/// 10 K, and counts within the error are listed too.
 template <std::size_t K, std::size_t Counters>
 class sized_top : public detail::top_sketches<sized_top<K, Counters>, K, Counters> {
 public:

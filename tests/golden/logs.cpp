@@ -145,8 +145,10 @@ std::vector<crdt::quantiles> measured() {
     return {{}, one, several, extremes};
 }
 
-std::vector<crdt::top<1>> frequent() {
-    crdt::top<1> few, lowered;
+using small_top = crdt::sized_top<1, 0>;
+
+std::vector<small_top> frequent() {
+    small_top few, lowered;
     for (const char* text : {"b", "", "\xc3\xa9", "b"}) few.add(ada, text);
     few.add(bob, "a");
     for (int n = 0; n < 24; ++n) lowered.add(eve, n % 2 == 0 ? "often" : std::to_string(n));
@@ -167,7 +169,7 @@ family logs_family() {
         "hyperloglog<u32,7>", {counted<std::uint32_t, 7>(30), counted<std::uint32_t, 7>(400)});
     all.add_lattice<crdt::quantiles>("quantiles", measured());
     all.add<crdt::quantile_sketch>("quantile_sketch", {measured()[2].total()});
-    all.add_lattice<crdt::top<1>>("top<1>", frequent());
+    all.add_lattice<small_top>("top<1>", frequent());
     auto chosen = frequent()[1].total();
     chosen.set_counters(4096);
     all.add<crdt::top_sketch<1>>("top_sketch<1>", {frequent()[1].total(), chosen});

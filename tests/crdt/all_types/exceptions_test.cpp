@@ -172,10 +172,10 @@ TEST_CASE("without memory an insert into top or quantiles changes no byte, and c
     };
     const auto text = [](int n) { return item(n).name; };
     check(crdt::quantiles(), [](int n) { return n * 1.5; });
-    check(crdt::top<1>(), text);
+    check(crdt::sized_top<1, 0>(), text);
     crdt::sized_top<1, 12> larger;
     for (int n = 100; n < 112; ++n) larger.add(a, text(n));
-    check(wire::decode<crdt::top<1>>(wire::encode(larger)), text);
+    check(wire::decode<crdt::sized_top<1, 0>>(wire::encode(larger)), text);
 }
 
 TEST_CASE("a full sketch is written as one block, and an estimate is made once") {
@@ -246,7 +246,7 @@ TEST_CASE("without memory a set is as it was or as it should be") {
     check_changes<grows>([](grows& s, auto self, int n) { return s.add(self, item(n)); });
     using sketch = crdt::hyperloglog<item, 6>;
     check_changes<sketch>([](sketch& s, auto self, int n) { return s.add(self, item(n)); });
-    using top = crdt::top<1>;
+    using top = crdt::sized_top<1, 0>;
     check_changes<top>([](top& s, auto self, int n) { return s.add(self, item(n).name); });
 }
 

@@ -100,7 +100,7 @@ void check_insert(const S& before, std::uint64_t seed, Draw draw) {
 TEST_CASE("insert leaves the bytes that add leaves, also in a top list of another size") {
     for (std::uint64_t seed = 1; seed <= 3; ++seed) {
         check_insert(crdt::quantiles(), seed, measurement);
-        check_insert(crdt::top<1>(), seed, request);
+        check_insert(crdt::sized_top<1, 0>(), seed, request);
         crdt::sized_top<1, 30> large;
         for (int n = 0; n < 60; ++n) large.add(a, std::to_string(n * n % 41));
         check_insert(large, seed, request);
@@ -189,7 +189,7 @@ TEST_CASE("no count of three replicas is too high, or more than N / (10 K + 1) t
         INFO("seed ", seed);
         rng random(seed);
         std::map<std::string, std::uint64_t> exact;
-        crdt::top<3> all;
+        crdt::sized_top<3, 0> all;
         crdt::top_sketch<3> batch;
         for (std::uint64_t n = 1; n <= total; ++n) {
             const auto text = request(seed % 3, random);
@@ -269,6 +269,21 @@ TEST_CASE("4,096 counters find the top ten of 100,000 pages with a long tail") {
     }
 }
 
+TEST_CASE("top finds the first ten of 100,000 pages with a long tail") {
+    rng random(1);
+    crdt::top<10> pages;
+    for (int n = 0; n < 60'000; ++n) // popularity falls as rank^-0.8
+        pages.insert(a, std::to_string(static_cast<int>(std::pow(1 + 9 * uniform(random), 5))));
+    REQUIRE(pages.value().size() == 10);
+    for (const auto& [page, times] : pages.value()) CHECK(std::stoi(page) <= 12);
+}
+
+TEST_CASE("a top's batch has its counters") {
+    CHECK(crdt::top<10>::batch().counters() == 4096);
+    CHECK(crdt::top<1000>::batch().counters() == 10'000);
+    CHECK(crdt::sized_top<10, 50>::batch().counters() == 50);
+}
+
 TEST_CASE("with chosen counters, a string within the error is not listed as frequent") {
     crdt::top_sketch<2> usual;
     for (int n = 0; n < 26; ++n) usual.add(n < 5 ? "/" : std::to_string(n));
@@ -284,11 +299,12 @@ TEST_CASE("with chosen counters, a string within the error is not listed as freq
     CHECK_THROWS_AS(chosen.set_counters(16'385), std::invalid_argument);
 }
 
-TEST_CASE("top lists of all sizes merge, and by default a replica writes what 0.3 reads") {
+TEST_CASE("top lists of all sizes merge, and with 0 counters a replica writes what 0.3 reads") {
     crdt::top_sketch<3> batch;
     batch.set_counters(200);
-    crdt::top<3> usual;
-    CHECK(usual.add(a, batch) == crdt::top<3>());
+    using small_top = crdt::sized_top<3, 0>;
+    small_top usual;
+    CHECK(usual.add(a, batch) == small_top());
     for (int n = 0; n < 110; ++n) batch.add(n < 10 ? "/" : std::to_string(n));
     usual.add(a, batch);
     crdt::top_sketch<3> as_before;
@@ -298,7 +314,7 @@ TEST_CASE("top lists of all sizes merge, and by default a replica writes what 0.
     auto large = wire::decode<crdt::sized_top<3, 150>>(wire::encode(usual));
     large.add(a, batch);
     large.add(b, "/");
-    usual.merge(wire::decode<crdt::top<3>>(wire::encode(large)));
+    usual.merge(wire::decode<small_top>(wire::encode(large)));
     CHECK(usual.total().counters() == 150);
     CHECK(usual.total().json_with_error() == R"({"max_error":1,"top":[["/",20]]})");
     CHECK(copied(batch.since({})) == batch);

@@ -30,7 +30,7 @@ TEST_CASE("hyperloglog of few blocks keeps every law") {
 
 TEST_CASE("quantiles keeps every law") { check_all_laws<crdt::quantiles>(); }
 
-TEST_CASE("top keeps every law") { check_all_laws<crdt::top<1>>(); }
+TEST_CASE("top keeps every law") { check_all_laws<crdt::sized_top<1, 0>>(); }
 TEST_CASE("top with chosen counters keeps every law") { check_all_laws<crdt::sized_top<1, 12>>(); }
 
 } // namespace laws_logs_test

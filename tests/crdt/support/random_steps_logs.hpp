@@ -74,7 +74,7 @@ struct random_step<crdt::quantiles> {
     }
 };
 
-// More strings than top<1> has counters.
+// More strings than sized_top<1, 12> has counters.
 template <std::size_t K>
 struct random_step<crdt::top<K>> {
     template <class Top>
