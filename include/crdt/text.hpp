@@ -93,13 +93,8 @@ public:
 
     using core::merge;
     /// merge(delta), and then calls f(splice) for each change of the text, in order: each offset
-    /// holds once the splices before are done.
-    template <std::invocable<const splice&> F>
-    bool merge(const text& delta, F f) {
-        return core::merge_with_changes(
-            delta, [&](const auto& each) { f(splice{each.offset, each.erased, each.inserted}); });
-    }
-    /// The same with `offset` and `erased` in an editor's units: `merge<utf16>(delta, f)`.
+    /// holds once the splices before are done. `offset` and `erased` count in the unit of the
+    /// editor's buffer: `merge<bytes>(delta, f)` for a std::string.
     template <text_unit Unit, std::invocable<const splice&> F>
     bool merge(const text& delta, F f) {
         const auto report = [&](const auto& each) {

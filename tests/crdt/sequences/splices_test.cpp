@@ -127,10 +127,19 @@ TEST_CASE("a change of a text in a map is one splice, and no change is none") {
 
     std::vector<std::size_t> seen;
     const auto note = [&](auto& s) { seen.insert(seen.end(), {s.offset, s.erased}); };
-    crdt::for_each_splice(before, before, note);
+    crdt::for_each_splice<crdt::code_points>(before, before, note);
     CHECK(seen.empty());
-    crdt::for_each_splice(before, *notes.find(1), note);
+    crdt::for_each_splice<crdt::code_points>(before, *notes.find(1), note);
     CHECK(seen == std::vector<std::size_t>{4, 6});
+}
+
+template <class Text>
+constexpr bool follows_without_unit = requires(Text text, void (*f)(const crdt::splice&)) {
+    text.merge(text, f);
+} || requires(Text text, void (*f)(const crdt::splice&)) { crdt::for_each_splice(text, text, f); };
+
+TEST_CASE("splices have no default unit, which would cut a string inside a character") {
+    CHECK_FALSE(follows_without_unit<crdt::text>);
 }
 
 } // namespace splices_test

@@ -208,12 +208,13 @@ TEST_CASE("a whole state tells an editor its news in the time of their differenc
         }
         return best;
     };
-    CHECK(copy.merge(text, follow));
+    CHECK(copy.merge<crdt::code_points>(text, follow));
     CHECK(shown == text.value());
     CHECK(copy == text);
     std::size_t sum = 0;
     const auto one_difference = shortest([&] { sum += crdt::difference(text, copy).size(); });
-    const auto merged = shortest([&] { sum += copy.merge(text, follow) ? 1U : 0U; });
+    const auto merged =
+        shortest([&] { sum += copy.merge<crdt::code_points>(text, follow) ? 1U : 0U; });
     CHECK(sum == 0);
     CHECK(merged < 20 * one_difference + 1ms);
     CHECK(shown == text.value());

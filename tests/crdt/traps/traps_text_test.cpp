@@ -420,7 +420,8 @@ TEST_CASE("the changes that a merge tells make the new text of the old one") {
         one.merge(two,
                   [&](const crdt::splice& s) { shown.replace(s.offset, s.erased, s.inserted); });
         CHECK(shown == one.value());
-        CHECK_FALSE(one.merge(two, [](const crdt::splice&) { FAIL("nothing changes"); }));
+        CHECK_FALSE(one.merge<crdt::code_points>(
+            two, [](const crdt::splice&) { FAIL("nothing changes"); }));
     }
 }
 
