@@ -9,6 +9,7 @@
 #include <compare>
 #include <concepts>
 #include <cstdint>
+#include <stdexcept>
 #include <utility>
 #include <vector>
 
@@ -115,22 +116,39 @@ struct leq_fn {
     }
 };
 
+/// Whether no field of a struct in L has an initial value, at any depth.
+template <class L>
+bool starts_empty(const L& initial) {
+    if constexpr (wire::reflected<L>) {
+        return [&]<class... Field>(wire::fields<Field...>) {
+            return (detail::starts_empty(Field::get(initial)) && ...);
+        }(wire::fields_of<L>{});
+    } else {
+        if constexpr (requires { typename L::fields_of; })
+            if (!detail::starts_empty(typename L::fields_of{})) return false;
+        return wire::detail::equal_fn{}(initial, L{});
+    }
+}
+template <class L>
+bool starts_empty() {
+    static const bool is_empty = detail::starts_empty(L{});
+    return is_empty;
+}
+
+/// For whatever stores or replicates a state: bytes do not carry an initial value.
+template <class L>
+void require_empty_start() {
+    if (!starts_empty<L>())
+        throw std::invalid_argument("a field of a struct of CRDTs must have no initial value: "
+                                    "remove the initialiser, and merge the value");
+}
+
 struct is_bottom_fn {
     template <class L>
     [[nodiscard]] bool operator()(const L& a) const {
         if constexpr (wire::detail::plain_struct<L>)
             assert(starts_empty<L>() && "a field of a struct of CRDTs must have no initial value");
         return wire::detail::equal_fn{}(a, L{});
-    }
-
-private:
-    template <class L>
-    static bool starts_empty() {
-        static const bool is_empty = []<class... Field>(wire::fields<Field...>) {
-            const L initial{};
-            return (is_bottom_fn{}(Field::get(initial)) && ...);
-        }(wire::fields_of<L>{});
-        return is_empty;
     }
 };
 

@@ -19,7 +19,8 @@ namespace joinery::crdt {
 ///
 /// The struct is an aggregate: its fields are public, and it has no constructor. Any other class
 /// names its fields with BOOST_HANA_DEFINE_STRUCT. Both forms have the same bytes.
-/// Precondition: no field has an initial value, since the default state must be the least one.
+/// No field may have an initial value, since the default state must be the least one. Engines,
+/// replicas and documents throw std::invalid_argument for such a state.
 template <class S>
 concept crdt_struct = wire::reflected<S> && join_semilattice<S>;
 

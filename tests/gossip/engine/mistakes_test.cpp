@@ -1,15 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
-// A forgotten &, a reused incarnation, and stamps in the wrong unit.
+// A forgotten &, a reused incarnation, an initial value, and stamps in the wrong unit.
 #include "../support/members.hpp"
 #include "../support/shared_state.hpp"
 
 #include <crdt/expiring_map.hpp>
+#include <crdt/g_map.hpp>
+#include <gossip/document.hpp>
 #include <gossip/replica.hpp>
 
 #include <doctest/doctest.h>
 
 #include <cstddef>
 #include <cstdint>
+#include <stdexcept>
 #include <string>
 #include <utility>
 
@@ -21,6 +24,13 @@ using namespace gossip_test;
 namespace {
 
 constexpr std::uint64_t today_ms = 1'790'000'000'000;
+
+struct visited {
+    crdt::g_counter visits = crdt::g_counter().increment({1});
+};
+struct site {
+    BOOST_HANA_DEFINE_STRUCT(site, (crdt::g_counter, likes), (visited, home));
+};
 
 engine start(std::size_t node, std::uint64_t seed, std::uint64_t incarnation = 2) {
     gossip::config settings = config_of(node, 2);
@@ -101,6 +111,17 @@ TEST_CASE("a copy that the function of a whole struct makes itself is reported")
             return copy;
         });
     CHECK(reports(at, event_kind::incomplete_delta) == 2);
+}
+
+TEST_CASE("a state with an initial value is refused, however deep that lies") {
+    CHECK_THROWS_WITH_AS(gossip::document<visited>(), doctest::Contains("no initial value"),
+                         std::invalid_argument);
+    CHECK_THROWS_AS(gossip::engine<visited>(config_of(0, 1), 1), std::invalid_argument);
+
+    using crdt::detail::starts_empty;
+    CHECK_FALSE(starts_empty<site>());
+    CHECK_FALSE(starts_empty<crdt::g_map<int, site>>());
+    CHECK(starts_empty<shared_state>());
 }
 
 TEST_CASE("a field that an update resets by assignment is reported, and comes back") {

@@ -15,18 +15,6 @@
 
 namespace live_message_test {
 
-struct settings {
-    joinery::crdt::lww_register<int> theme = joinery::crdt::lww_register<int>{}.assign({7}, 1, 42);
-    joinery::crdt::g_counter visits;
-    bool operator==(const settings&) const = default;
-};
-
-} // namespace live_message_test
-
-BOOST_HANA_ADAPT_STRUCT(live_message_test::settings, theme, visits);
-
-namespace live_message_test {
-
 using namespace sync_pair;
 namespace detail = gossip::detail;
 
@@ -226,21 +214,6 @@ TEST_CASE("the index stays right if the dot of a delta is cancelled while it is 
         return true;
     });
     CHECK(hub.fingerprint() == gossip::document<note>(hub.state()).fingerprint());
-}
-
-TEST_CASE("a field that a delta lacks is no news, whatever its initialiser") {
-    settings phone{.theme = {}, .visits = {}};
-    phone.visits.increment({1});
-    gossip::document<settings> hub(phone);
-    hub.fingerprint();
-
-    const settings delta{.theme = {}, .visits = phone.visits.increment({1})};
-    hub.answer(hub.message(delta), [&](const settings& news) {
-        CHECK(news == delta);
-        return true;
-    });
-    CHECK(hub.state() == phone);
-    CHECK(hub.fingerprint() == gossip::document<settings>(phone).fingerprint());
 }
 
 } // namespace live_message_test

@@ -57,13 +57,17 @@ struct merge_forecast {
 ///            index rebuilt when it is next needed, O(n log n).
 template <crdt::replicated State>
 class indexed_state {
+    using visible = std::remove_cvref_t<decltype(detail::visible_part(std::declval<State&>()))>;
+
 public:
     explicit indexed_state(const wire::keyed_hasher& hasher)
-        : path_(first_path(hasher)), indexes_(hasher) {}
+        : path_(first_path(hasher)), indexes_(hasher) {
+        crdt::detail::require_empty_start<visible>();
+    }
 
     feed_log recent;
     intake<State> received;
-    watch_list<std::remove_cvref_t<decltype(detail::visible_part(std::declval<State&>()))>> watches;
+    watch_list<visible> watches;
 
     const State& state() const { return state_; }
     /// Where the ids of its entries begin.
