@@ -202,6 +202,7 @@ private:
             step::apply(state, delta);
             for (std::deque<step>* steps : {&from, &to})
                 for (step& each : *steps) each.inherit(reversals);
+            recorded.note(reversals);
             to.emplace_back().add(recorded);
             to.back().exclude_pins(reversals);
         });

@@ -6,6 +6,7 @@
 #include <ctime>
 #include <functional>
 #include <limits>
+#include <set>
 #include <stdexcept>
 #include <string>
 #include <utility>
@@ -13,6 +14,7 @@
 
 #include <doctest/doctest.h>
 
+#include <crdt/causal_counter.hpp>
 #include <crdt/g_counter.hpp>
 #include <crdt/mv_register.hpp>
 #include <crdt/or_map.hpp>
@@ -748,6 +750,106 @@ TEST_CASE("the time of a large undo is not quadratic") {
                 user.run(user.steps.extend(&page::keys, assigning(n * 7 % size, 1)));
         });
     }
+}
+
+namespace {
+
+/// One of two users of a map of counters.
+struct voter {
+    using counters = crdt::or_map<int, crdt::causal_counter>;
+
+    replica_id self;
+    counters state = {};
+    crdt::undo_history<counters> steps = {};
+
+    void add(int key, int amount) {
+        const auto count = [=](auto& votes, auto id) { return votes.increment(id, amount); };
+        steps.record([&](counters& all, auto id) { return all.update(id, key, count); })(state,
+                                                                                         self);
+    }
+    void reset(int key) {
+        steps.record([=](counters& all, auto id) { return all.erase(id, key); })(state, self);
+    }
+    void undo() { steps.undo()(state, self); }
+    void redo() { steps.redo()(state, self); }
+    int votes(int key) const {
+        return state.contains(key) ? static_cast<int>(state.find(key)->value()) : 0;
+    }
+    void meet(voter& other) {
+        crdt::report found;
+        state.merge(other.state, &found);
+        other.state.merge(state, &found);
+        CHECK(found.empty());
+    }
+};
+
+} // namespace
+
+TEST_CASE("an amount returns once if two users have reset it, and both undo (rule U9)") {
+    voter first{anna}, second{bert};
+    first.add(1, 100);
+    first.add(2, 5);
+    second.meet(first);
+    first.add(1, 7);
+    first.reset(1);
+    second.reset(1);
+    first.undo();
+    int expected = 107;
+
+    SUBCASE("concurrently") { second.undo(); }
+    SUBCASE("one after the other") {
+        second.meet(first);
+        second.undo();
+    }
+    SUBCASE("one of them again and again") {
+        second.undo();
+        for (int round = 0; round < 3; ++round) {
+            first.redo();
+            CHECK(first.votes(1) == 0);
+            first.undo();
+        }
+    }
+    SUBCASE("and then reset another counter") {
+        second.undo();
+        for (voter* each : {&first, &second}) {
+            each->reset(2);
+            each->undo();
+        }
+    }
+    SUBCASE("a redo takes it from both") {
+        second.undo();
+        second.redo();
+        expected = 7;
+    }
+    SUBCASE("its writer can still undo it") {
+        second.undo();
+        first.undo();
+        expected = 100;
+    }
+    SUBCASE("it stays away if it was reset since") {
+        first.reset(1);
+        second.meet(first);
+        second.undo();
+        expected = 0;
+    }
+    first.meet(second);
+    CHECK(first.state == second.state);
+    CHECK(first.votes(1) == expected);
+    CHECK(first.votes(2) == 5);
+}
+
+TEST_CASE("no two amounts return under one dot, however often they are undone (rule U9)") {
+    std::set<crdt::dot> used;
+    for (const std::uint64_t counter : {1ULL, 2ULL, (1ULL << 48U) + 1, crdt::max_count + 0ULL})
+        for (const replica_id writer : {anna, bert}) {
+            crdt::dot at{writer, counter};
+            const std::size_t before = used.size();
+            for (int undo = 0; undo < 20'000 && at.counter <= crdt::max_count; ++undo) {
+                used.insert(at);
+                at = crdt::detail::heir_of_amount(at);
+            }
+            CHECK(used.size() == before + 20'000);
+        }
 }
 
 } // namespace undo_history_test

@@ -157,12 +157,14 @@ private:
     void check_taken(action what, const fact& cancelled, const update& change) {
         if (pins(change, cancelled)) return;
         account& of = accounts_[cancelled.content()];
-        expect(cancelled.source.replica == change.self, "it cancels a dot of another replica");
+        expect(cancelled.source.replica == change.self || restored_.contains(cancelled),
+               "it cancels a dot of another replica");
         expect(--of.written >= 0, "it takes what the user has not written");
         expect(what == action::redo || of.is_authored || cancelled.what == fact::kind::placement,
                "an undo takes another user's text or value");
     }
     void check_restored(const fact& minted, const update& change) {
+        restored_.insert(minted);
         account& of = accounts_[minted.content()];
         expect(--of.cancelled >= 0, "it restores what the user has not cancelled");
         if (minted.what == fact::kind::addition) return;
@@ -174,6 +176,7 @@ private:
     }
 
     std::map<std::pair<std::string, std::string>, account> accounts_;
+    facts restored_; ///< by this user; a counter's amounts return under another id
 };
 
 /// Returns the delta.

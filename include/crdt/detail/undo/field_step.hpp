@@ -53,20 +53,24 @@ public:
 
     const typename C::store& live() const { return causal_access::live(std::as_const(*value_)); }
     typename C::store& cancelled() { return journal_.cancelled(); }
+    /// The update is this undo, whose new dots are not all of the writer's id.
+    void note(const reversal& undo) { derived_ = undo.fresh.derived(); }
     causal_context minted() const {
-        causal_context dots;
+        causal_context dots = derived_;
         if (const std::uint64_t last = value_->context().last(self_); last > last_before_)
             dots.add(causal_context::interval{self_, last_before_ + 1, last});
         return dots;
     }
     bool has_changed() {
-        return value_->context().last(self_) != last_before_ || cancelled().dot_count() != 0;
+        return value_->context().last(self_) != last_before_ || !derived_.empty() ||
+               cancelled().dot_count() != 0;
     }
 
 private:
     store_journal<typename C::store> journal_;
     C* value_ = nullptr;
     replica_id self_;
+    causal_context derived_;
     std::uint64_t last_before_ = 0;
     std::size_t count_before_ = 0;
 };
@@ -118,7 +122,8 @@ public:
         const store& live = causal_access::live(value);
         undo.fresh = heirs(value.context(), self);
         store restored;
-        restore(restore_scope<store>{dots_, live, cancelled_, std::move(others)}, undo, restored);
+        restore(restore_scope<store>{dots_, value.context(), live, cancelled_, std::move(others)},
+                undo, restored);
         undo.fresh.sort();
 
         causal_context claimed;

@@ -15,6 +15,7 @@ namespace joinery::crdt::detail {
 template <class Store>
 struct restore_scope {
     const step_dots& step;
+    const causal_context& seen; ///< of the whole value
     const Store& live;
     const Store& cancelled;           ///< by the step
     std::vector<const Store*> others; ///< by other steps; only for sequences
@@ -36,7 +37,11 @@ void restore_entries(const restore_scope<Store>& scope, reversal& undo, Store& i
         entry_status<typename Store::view> status(scope.step);
         scope.live.for_leaf(entry, [&](const dot& d, const auto&) { status.add(d); });
         scope.cancelled.for_leaf(entry, [&](const dot& d, const auto& v) {
-            if (status.may_restore(d)) into.put(undo.fresh.mint(d), v);
+            if (!status.may_restore(d)) return;
+            if constexpr (!adds_up<typename Store::view>)
+                into.put(undo.fresh.mint(d), v);
+            else if (!scope.seen.contains(heir_of_amount(d))) // or another undo came first
+                into.put(undo.fresh.derive(d), v);
         });
     });
 }
@@ -49,7 +54,8 @@ void restore_below(const restore_scope<Store>& scope, const K& key, reversal& un
         const value_store* const found = map.below(key);
         return found != nullptr ? *found : nothing;
     };
-    restore_scope<value_store> inner{scope.step, below(scope.live), below(scope.cancelled), {}};
+    restore_scope<value_store> inner{
+        scope.step, scope.seen, below(scope.live), below(scope.cancelled), {}};
     for (const Store* other : scope.others)
         if (const value_store* const found = other->below(key)) inner.others.push_back(found);
     value_store restored;

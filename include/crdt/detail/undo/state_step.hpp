@@ -71,6 +71,9 @@ public:
         void drop_survivors() {
             zip([](auto& each) { each.drop_survivors(); }, fields_);
         }
+        void note(const reversals& undo) {
+            zip([](auto& field, const reversal& each) { field.note(each); }, fields_, undo);
+        }
         bool is_complete() {
             return std::apply([](auto&... each) { return (each.is_complete() && ...); }, fields_);
         }

@@ -55,6 +55,23 @@ private:
     bool has_later_ = false;
 };
 
+/// The dot under which a counter's amount returns. It is the same for all replicas, or two undos
+/// would add the amount twice. No two dots have one heir, and no writer has an heir's id.
+///
+/// An heir's counter has a mark, the low bits of the old counter, and a generation. So the heirs of
+/// heirs form one interval, and repeated undos do not grow the context.
+inline dot heir_of_amount(const dot& old) {
+    constexpr unsigned generation_bits = 14, counter_bits = 48;
+    constexpr std::uint64_t mark = std::uint64_t{1} << (counter_bits + generation_bits);
+    constexpr std::uint64_t generations = std::uint64_t{1} << generation_bits;
+    if (old.counter >= mark && (old.counter + 1) % generations != 0)
+        return {old.replica, old.counter + 1};
+
+    const replica_id family = replica_id::of("restored amounts", old.replica.value);
+    return {{wire::mix(family.value, old.counter >> counter_bits)},
+            mark + (old.counter << generation_bits) % mark};
+}
+
 /// The new dots that one undo gives to what it restores in one causal value.
 class heirs {
 public:
@@ -63,6 +80,15 @@ public:
     heirs(const causal_context& seen, replica_id self)
         : self_(self), first_(seen.last(self) + 1), next_(first_) {}
 
+    /// Takes the heir of an amount, and returns it.
+    dot derive(const dot& old) {
+        const dot heir = heir_of_amount(old);
+        runs_.push_back({{old.replica, old.counter, old.counter}, heir, false});
+        derived_.add(heir);
+        return heir;
+    }
+    const causal_context& derived() const { return derived_; }
+
     dot next() const { return {self_, next_}; }
     /// Mints n dots, and returns the first. They replace those from `old` upwards, or downwards.
     /// Throws counter_exhausted.
@@ -70,11 +96,11 @@ public:
         if (n > max_count - (next_ - 1)) throw counter_exhausted();
         const dot first{self_, std::exchange(next_, next_ + n)};
         const std::uint64_t lowest = is_descending ? old.counter - (n - 1) : old.counter;
-        runs_.push_back({{old.replica, lowest, lowest + (n - 1)}, first.counter, is_descending});
+        runs_.push_back({{old.replica, lowest, lowest + (n - 1)}, first, is_descending});
         return first;
     }
     causal_context minted() const {
-        causal_context all;
+        causal_context all = derived_;
         if (next_ != first_) all.add(causal_context::interval{self_, first_, next_ - 1});
         return all;
     }
@@ -103,7 +129,8 @@ public:
                 const std::uint64_t high = (std::min)(range.last, at->old.last);
                 const std::uint64_t heir = at->heir_of(at->is_descending ? high : low);
                 old.add(causal_context::interval{range.replica, low, high});
-                fresh.add(causal_context::interval{self_, heir, heir + (high - low)});
+                fresh.add(
+                    causal_context::interval{at->first_heir.replica, heir, heir + (high - low)});
             }
         }
         if (old.empty()) return;
@@ -114,13 +141,13 @@ public:
 private:
     struct run {
         causal_context::interval old;
-        std::uint64_t first_heir = 0;
+        dot first_heir;
         bool is_descending = false;
 
         dot first_old() const { return {old.replica, old.first}; }
         dot last_old() const { return {old.replica, old.last}; }
         std::uint64_t heir_of(std::uint64_t counter) const {
-            return first_heir + (is_descending ? old.last - counter : counter - old.first);
+            return first_heir.counter + (is_descending ? old.last - counter : counter - old.first);
         }
     };
 
@@ -128,6 +155,7 @@ private:
     std::uint64_t first_ = 1;
     std::uint64_t next_ = 1;
     std::vector<run> runs_;
+    causal_context derived_;
 };
 
 /// What one undo does to the dots of one causal value, beside cancelling those of its step.
