@@ -2,6 +2,7 @@
 #pragma once
 
 #include "detail/counter/int128.hpp"
+#include "detail/counter/other_slots.hpp"
 #include "detail/counter/rights.hpp"
 #include "error.hpp"
 
@@ -81,8 +82,10 @@ public:
         bounded_counter delta = last.difference(*this), known = *this;
         known.merge(delta);
         const auto place = detail::matrix_place{self, old};
-        if (const auto left = known.rights(old); left != 0)
+        if (const auto left = known.rights(old); left != 0) {
             delta.slots_.raise(place, {0, raised(known.slots_.get(place).down, left)});
+            delta.transfers_ = 1;
+        }
         merge(delta);
         return delta;
     }
@@ -123,15 +126,33 @@ public:
         return gained > gone ? gained - gone : 0;
     }
 
+    bool merge(const bounded_counter& other, report* = nullptr) {
+        const bool grew = slots_.merge(other.slots_);
+        if (grew) transfers_ += other.transfers_;
+        return grew;
+    }
+
     /// See crdt::footprint.
-    gauge footprint(replica_id self) const { return {added(self), taken(self)}; }
+    gauge footprint(replica_id self) const {
+        const auto mine = slots_.get({self, self});
+        const detail::other_slots others(slots_, mine);
+        return {mine.up, mine.down, others.count, others.sum, transfers_};
+    }
     bool explains(const gauge& earlier, const bounded_counter& delta, replica_id self) const {
-        return added(self) == (std::max)(earlier[0], delta.added(self)) &&
-               taken(self) == (std::max)(earlier[1], delta.taken(self));
+        const auto mine = slots_.get({self, self}), theirs = delta.slots_.get({self, self});
+        const detail::other_slots others(slots_, mine), of_delta(delta.slots_, theirs);
+        // A delta that no mutator made, such as a difference, has not counted its transfers.
+        const bool is_believed = delta.transfers_ == 0 && of_delta.count != 0;
+        return mine.up == (std::max)(earlier[0], theirs.up) &&
+               mine.down == (std::max)(earlier[1], theirs.down) &&
+               others.follow_from(earlier[2], earlier[3], of_delta) &&
+               (is_believed || transfers_ - earlier[4] <= delta.transfers_);
     }
 
     bounded_counter() = default;
-    friend bool operator==(const bounded_counter&, const bounded_counter&) = default;
+    friend bool operator==(const bounded_counter& a, const bounded_counter& b) {
+        return a.slots_ == b.slots_;
+    }
 
 private:
     template <std::integral Amount>
@@ -150,6 +171,7 @@ private:
         bounded_counter delta;
         delta.slots_.raise({self, self}, slots_.get({self, self}));
         delta.slots_.raise({self, to}, {total, 0});
+        delta.transfers_ = 1;
         merge(delta);
         return delta;
     }
@@ -160,6 +182,8 @@ private:
         for (const auto& s : slots_.all()) total += part(s);
         return total;
     }
+
+    std::uint64_t transfers_ = 0; ///< for footprint(); no part of the value, and may wrap
 };
 
 } // namespace joinery::crdt

@@ -3,6 +3,7 @@
 
 #include "detail/brief/counters.hpp"
 #include "detail/counter/int128.hpp"
+#include "detail/counter/other_slots.hpp"
 #include "detail/counter/replica_counts.hpp"
 #include "error.hpp"
 
@@ -64,9 +65,16 @@ public:
     std::uint64_t slot(replica_id id) const { return slots_.get(id); }
 
     /// See crdt::footprint.
-    gauge footprint(replica_id self) const { return {slot(self)}; }
+    gauge footprint(replica_id self) const {
+        const std::uint64_t mine = slot(self);
+        const detail::other_slots others(slots_, mine);
+        return {mine, others.count, others.sum};
+    }
     bool explains(const gauge& earlier, const g_counter& delta, replica_id self) const {
-        return slot(self) == (std::max)(earlier[0], delta.slot(self));
+        const std::uint64_t mine = slot(self), theirs = delta.slot(self);
+        return mine == (std::max)(earlier[0], theirs) &&
+               detail::other_slots(slots_, mine)
+                   .follow_from(earlier[1], earlier[2], {delta.slots_, theirs});
     }
 
     g_counter() = default;

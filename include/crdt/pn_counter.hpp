@@ -2,6 +2,7 @@
 #pragma once
 
 #include "detail/brief/counters.hpp"
+#include "detail/counter/other_slots.hpp"
 #include "detail/counter/replica_counts.hpp"
 #include "detail/counter/signed_int128.hpp"
 #include "error.hpp"
@@ -52,12 +53,15 @@ public:
     /// See crdt::footprint.
     gauge footprint(replica_id self) const {
         const auto mine = slots_.get(self);
-        return {mine.up, mine.down};
+        const detail::other_slots others(slots_, mine);
+        return {mine.up, mine.down, others.count, others.sum};
     }
     bool explains(const gauge& earlier, const pn_counter& delta, replica_id self) const {
         const auto mine = slots_.get(self), theirs = delta.slots_.get(self);
         return mine.up == (std::max)(earlier[0], theirs.up) &&
-               mine.down == (std::max)(earlier[1], theirs.down);
+               mine.down == (std::max)(earlier[1], theirs.down) &&
+               detail::other_slots(slots_, mine)
+                   .follow_from(earlier[2], earlier[3], {delta.slots_, theirs});
     }
 
     pn_counter() = default;

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "detail/brief/counters.hpp"
+#include "detail/counter/other_slots.hpp"
 #include "detail/counter/replica_counts.hpp"
 #include "error.hpp"
 
@@ -55,9 +56,16 @@ public:
     }
 
     /// See crdt::footprint.
-    gauge footprint(replica_id self) const { return {get(self)}; }
+    gauge footprint(replica_id self) const {
+        const std::uint64_t mine = get(self);
+        const detail::other_slots others(counts_, mine);
+        return {mine, others.count, others.sum};
+    }
     bool explains(const gauge& earlier, const version_vector& delta, replica_id self) const {
-        return get(self) == (std::max)(earlier[0], delta.get(self));
+        const std::uint64_t mine = get(self), theirs = delta.get(self);
+        return mine == (std::max)(earlier[0], theirs) &&
+               detail::other_slots(counts_, mine)
+                   .follow_from(earlier[1], earlier[2], {delta.counts_, theirs});
     }
 
     bool merge(const version_vector& other, report* = nullptr) {

@@ -10,6 +10,7 @@
 #include <doctest/doctest.h>
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -23,7 +24,8 @@ TEST_CASE_TEMPLATE("one delta does not explain two changes", L, crdt::g_counter,
                    crdt::version_vector, crdt::g_set<string>, crdt::two_p_set<string>,
                    crdt::or_set<string>, crdt::rw_set<string>, crdt::lww_map<string, string>,
                    crdt::g_map<string, crdt::g_counter>, crdt::or_map<string, crdt::or_set<string>>,
-                   crdt::max_register<int>, crdt::event_log<string>,
+                   crdt::max_register<int>, crdt::max_register<string>, crdt::min_register<string>,
+                   crdt::lww_register<string>, crdt::event_log<string>,
                    crdt::hyperloglog<std::uint64_t, 8>, crdt::tree<int>,
                    crdt::expiring_map<string, int, 3>, testing::tasks, crdt::ordered_tree<string>) {
     int incomplete = 0;
@@ -45,6 +47,49 @@ TEST_CASE_TEMPLATE("one delta does not explain two changes", L, crdt::g_counter,
         }
     }
     CHECK(incomplete > 10);
+}
+
+TEST_CASE_TEMPLATE("a delta does not explain a count under another id", L, crdt::g_counter,
+                   crdt::pn_counter, crdt::bounded_counter, crdt::version_vector) {
+    L state;
+    for (const std::uint64_t other : {2U, 2U, 3U, 2U}) {
+        const crdt::footprint earlier(state, {1});
+        const L theirs = state.increment({other}), mine = state.increment({1});
+        CHECK_FALSE(earlier.explains(state, mine));
+        CHECK(earlier.explains(state, crdt::join(mine, theirs)));
+    }
+    for (std::uint64_t other = 4; other < 300; ++other) {
+        const crdt::footprint earlier(state, {1});
+        const L theirs = state.increment({other});
+        CHECK_FALSE(earlier.explains(state, {}));
+        CHECK(earlier.explains(state, theirs));
+    }
+}
+
+TEST_CASE("a delta does not explain a transfer that it lacks") {
+    crdt::bounded_counter state;
+    state.increment({1}, 100);
+    for (int round = 0; round < 2; ++round) {
+        const auto old = state;
+        const crdt::footprint earlier(state, {1});
+        const auto first = state.transfer({1}, {2}, 5, state);
+        CHECK_FALSE(earlier.explains(state, {}));
+        const auto second = state.transfer({1}, {3}, 5, state);
+        CHECK_FALSE(earlier.explains(state, second));
+        CHECK(earlier.explains(state, crdt::join(first, second)));
+        CHECK(earlier.explains(state, crdt::difference(state, old)));
+    }
+}
+
+TEST_CASE_TEMPLATE("a delta does not explain a second write with the same stamp", T, string,
+                   std::optional<string>) {
+    crdt::lww_register<T> state;
+    const auto first = state.assign({1}, 5, "a");
+    const crdt::footprint earlier(state, {1});
+    const auto second = state.assign({1}, 5, "b");
+    CHECK_FALSE(earlier.explains(state, {}));
+    CHECK_FALSE(earlier.explains(state, first));
+    CHECK(earlier.explains(state, second));
 }
 
 TEST_CASE("a delta does not explain the dots that a merge has brought beside it") {

@@ -42,6 +42,11 @@ private:
     std::uint64_t count_ = 0; ///< may wrap: only differences are read
 };
 
+/// A member that counts changes for a gauge, and takes no room where that needs none.
+struct uncounted {};
+template <bool IsNeeded>
+using change_count_if = std::conditional_t<IsNeeded, std::uint32_t, uncounted>;
+
 template <class S>
 consteval std::size_t gauge_count() {
     if constexpr (wire::reflected<S>) {

@@ -6,6 +6,7 @@
 #include "steady.hpp"
 
 #include <concepts>
+#include <cstdint>
 #include <optional>
 #include <type_traits>
 #include <utility>
@@ -42,10 +43,11 @@ public:
     }
 
     /// See crdt::footprint.
-    gauge footprint(replica_id) const
-        requires std::integral<T>
-    {
-        return {value().has_value(), static_cast<std::uint64_t>(value().value_or(T{}))};
+    gauge footprint(replica_id) const {
+        if constexpr (std::integral<T>)
+            return {value().has_value(), static_cast<std::uint64_t>(value().value_or(T{}))};
+        else
+            return {value().has_value(), wins_};
     }
     bool explains(const gauge& earlier, const Self& delta, replica_id self) const {
         return footprint(self) == earlier || leq(delta);
@@ -54,6 +56,7 @@ public:
     bool merge(const Self& other, report* = nullptr) {
         if (!value_below(other.value())) return false;
         value_ = other.value_;
+        if constexpr (!std::integral<T>) ++wins_;
         return true;
     }
     bool leq(const Self& other) const { return !other.value_below(value()); }
@@ -88,6 +91,8 @@ private:
                            boxed_optional<std::optional<T>>>>;
 
     held value_;
+    /// How often a merge has replaced the value, for footprint(); no part of the value.
+    [[no_unique_address]] change_count_if<!std::integral<T>> wins_{};
 };
 
 } // namespace joinery::crdt::detail
