@@ -40,7 +40,7 @@ TEST_CASE_TEMPLATE("out of memory leaves entries that are old or new", T, crdt::
                    crdt::or_set<string>, crdt::or_set<std::uint64_t>, crdt::rw_set<string>,
                    crdt::mv_register<string>, crdt::ew_flag, crdt::causal_counter, map_of_counters,
                    grown_map_of_sets, written_map, timed_map, crdt::event_log<string>,
-                   crdt::hyperloglog<string>, crdt::quantiles, crdt::top<1>,
+                   crdt::hyperloglog<string>, crdt::quantiles, crdt::sized_top<1, 0>,
                    crdt::ordered_tree<string>) {
     check<T>();
 }

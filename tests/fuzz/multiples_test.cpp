@@ -277,7 +277,7 @@ TEST_CASE("sketches take the stated multiple of their bytes in memory") {
         letters.add(string(1, static_cast<char>(n)));
     }
     crdt::quantiles full, sparse;
-    crdt::top<30> many, few;
+    crdt::sized_top<30, 0> many, few;
     for (std::uint64_t i = 0; i < 2000; ++i) {
         sparse.add({i}, 1);
         few.add({i}, "");

@@ -54,7 +54,7 @@ struct other_types {
         (crdt::pn_counter, balance), (crdt::bounded_counter, stock),
         (crdt::lww_register<std::string>, motto), (crdt::max_register<std::uint64_t>, most),
         (crdt::min_register<std::uint64_t>, least), (crdt::hyperloglog<std::string>, distinct),
-        (crdt::quantiles, quantiles), (crdt::top<1>, top));
+        (crdt::quantiles, quantiles), (crdt::sized_top<1, 0>, top));
     bool operator==(const other_types&) const = default;
 };
 
