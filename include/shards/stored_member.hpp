@@ -38,6 +38,8 @@ public:
     std::string damage() const { return core_->damage(); }
     /// Whether a segment of the log ends in an incomplete write, as after a crash.
     bool is_torn() const { return core_->is_torn(); }
+    /// Whether its table of members makes it an owner.
+    bool owns(std::uint32_t shard) const { return core_->owns(shard); }
     bool is_complete(std::uint32_t shard) const { return core_->is_complete(shard); }
     /// As node::for_each_space.
     template <class F>

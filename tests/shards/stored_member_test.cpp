@@ -61,6 +61,18 @@ TEST_CASE("members that have stored a write before the founding merge in any ord
     } while (std::ranges::next_permutation(order).found);
 }
 
+TEST_CASE("the records of a member tell which shards it owns") {
+    bank all = settled(4, {.shards = 16});
+    all.net.run_for(1s); // the table is logged in batches
+    const member stored(all.disks[1]->read_all());
+    std::size_t owned = 0;
+    for (std::uint32_t shard = 0; shard < 16; ++shard) {
+        CHECK(stored.owns(shard) == stored.is_complete(shard));
+        owned += stored.owns(shard) ? 1U : 0U;
+    }
+    CHECK((owned > 0 && owned < 16));
+}
+
 TEST_CASE("a member that has stored neither a write nor the founding merges in either order") {
     bank all(3, {.shards = 1});
     member::records empty;

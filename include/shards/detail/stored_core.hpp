@@ -27,6 +27,7 @@ public:
     virtual const detail::layout& layout() const = 0;
     virtual std::string damage() const = 0;
     virtual bool is_torn() const = 0;
+    virtual bool owns(shard_id shard) const = 0;
     virtual bool is_complete(shard_id shard) const = 0;
     virtual void for_each_space(shard_id shard, space_visitor f) const = 0;
     virtual void merge(const stored_core& other) = 0;

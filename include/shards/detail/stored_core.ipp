@@ -2,12 +2,15 @@
 #pragma once
 
 #include "../../gossip/detail/shared/stored_replica.hpp"
+#include "ownership.hpp"
 #include "replay.hpp"
 #include "stored_core.hpp"
 #include "table.hpp"
 
 #include <algorithm>
+#include <map>
 #include <stdexcept>
+#include <string>
 #include <utility>
 
 namespace joinery::shards::detail {
@@ -22,6 +25,13 @@ public:
         store_.is_replaying = true; // merges are not logged
         for (const auto& [fingerprint, id] : table_.state().foundings)
             if (fingerprint == env_.layout.fingerprint()) founding_.add({id, 1});
+        std::map<std::string, listing> listed;
+        table_.state().members.for_each([&](const std::string& member_name, const listing& its) {
+            if (its.layout == env_.layout && listed.size() < table::max_listed)
+                listed.emplace(member_name, its);
+        });
+        peers all_peers(env_, store_.log, table_.name());
+        ownership_.follow(listed, all_peers);
     }
 
     const std::string& name() const override { return table_.name(); }
@@ -35,6 +45,7 @@ public:
         return std::ranges::count(env_.events, gossip::event_kind::new_incarnation,
                                   &gossip::event::kind) != 0;
     }
+    bool owns(shard_id shard) const override { return ownership_.owns(shard); }
     bool is_complete(shard_id shard) const override {
         return !founding_.empty() && founding_.leq(store_[shard].context);
     }
@@ -121,6 +132,7 @@ private:
     environment env_;
     store store_{env_, {}};
     gossip::stored_replica<table_state> table_;
+    ownership ownership_{env_.layout};
     records adopted_table_; ///< another member's, if table_ lacks the founding
     crdt::causal_context founding_;
 };

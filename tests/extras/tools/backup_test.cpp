@@ -382,6 +382,16 @@ TEST_CASE_FIXTURE(backed_up, "A replica that has started empty replaces no backu
     CHECK(tool({"export", backup}).out == "{\"tea\":1}\n");
 }
 
+TEST_CASE_FIXTURE(backed_up, "A replica that has not caught up is not backed up unasked") {
+    node(anna).add("tea");
+    write(anna / "replica-joining", "");
+    for (const path& to : {backup, place.path() / "dated", path("-")})
+        CHECK(tool({"backup", anna, to}).refuses("has not caught up"));
+    CHECK(tool({"export", backup}).out == "{\"milk\":1}\n");
+    CHECK(tool({"backup", anna, backup, "--force"}).status == 0);
+    CHECK(tool({"export", backup}).out == "{\"milk\":1,\"tea\":1}\n");
+}
+
 TEST_CASE_FIXTURE(backed_up, "The tool writes to a pipe and through a link, and replaces neither") {
     const path pipe = place.path() / "pipe", link = place.path() / "link";
     const std::string whole = extras::detail::read_file(backup);

@@ -122,6 +122,9 @@ void back_up(const std::string& folder, const tool_output& to, bool is_forced, c
                                  (damage.starts_with(gossip::log_file::prefix) ? remedy : ""));
     if (to.lies_in(folder))
         throw std::runtime_error(to.name() + ": a backup must lie outside the replica's folder");
+    if (found.is_joining() && !is_forced)
+        throw std::runtime_error(folder + ": no backup was made: the member has started empty, " +
+                                 "and has not caught up; --force backs up what it has");
     const bool is_empty = crdt::is_bottom(found.state());
     const auto is_lost = [&](const std::vector<storage::stored_record>& records) {
         const auto last = replica_of_backup<State>(records);

@@ -43,7 +43,7 @@ inline std::string tool_usage(std::string_view program) {
   export FILE          the values as JSON
   import OUT JSON      a state of such JSON
   backup FOLDER OUT    all that a replica has stored, in one file; the replica may be running
-    [--force]          replaces a backup even if the replica has none of its data
+    [--force]          even if the replica has not caught up, or has none of OUT's data
   restore BACKUP DIR   fills an empty folder, from which a replica starts under a new id
   rewind BACKUP OUT    the backup, with stamps and horizons in the future set back to now
 

@@ -45,6 +45,8 @@ public:
     }
     /// Whether the log ends in bytes that are no whole entry, as after a crash during a write.
     bool is_torn() const { return found_.is_torn; }
+    /// Whether the disk began empty, and its replica has not caught up since.
+    bool is_joining() const { return found_.is_joining; }
     /// Whether the other has writers, and this replica has no update of any of them.
     bool knows_no_writer_of(const stored_replica& other) const {
         const auto& theirs = other.found_.content.numbers;

@@ -99,7 +99,10 @@ private:
     /// Whether `now` has started empty since the backup `last`, alone or with its whole cluster.
     static bool has_lost(const member& now, const member& last) {
         if (is_empty(last)) return false;
-        if (is_empty(now)) return true;
+        if (is_empty(now) || last->shards() != now->shards()) return true;
+        for (std::uint32_t shard = 0; shard < now->shards(); ++shard)
+            if (now->owns(shard) && !now->is_complete(shard) && last->is_complete(shard))
+                return true;
         const bool had_complete_shards = complete_in(last) != 0;
         try {
             last->merge(*now);

@@ -66,6 +66,7 @@ public:
     virtual bool has_copysets() = 0;
     virtual std::string damage() = 0;
     virtual bool is_torn() = 0;
+    virtual bool owns(std::uint32_t shard) = 0;
     virtual bool is_complete(std::uint32_t shard) = 0;
     virtual void for_each_space(std::uint32_t shard, space_visitor f) = 0;
     /// Precondition: for_each_space has given this state.

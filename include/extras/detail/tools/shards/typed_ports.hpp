@@ -78,6 +78,7 @@ public:
     bool has_copysets() override { return member_.has_copysets(); }
     std::string damage() override { return member_.damage(); }
     bool is_torn() override { return member_.is_torn(); }
+    bool owns(std::uint32_t shard) override { return member_.owns(shard); }
     bool is_complete(std::uint32_t shard) override { return member_.is_complete(shard); }
     void for_each_space(std::uint32_t shard, space_visitor f) override {
         member_.for_each_space(shard, f);
