@@ -2,6 +2,7 @@
 #pragma once
 
 #include "../wire/mac.hpp"
+#include "../wire/random_seed.hpp"
 #include "config.hpp"
 #include "storage.hpp"
 
@@ -11,6 +12,7 @@
 #include <cstring>
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace joinery::gossip {
@@ -26,10 +28,12 @@ struct identity {
     std::string zone;                ///< see config
     std::size_t expect = 0;          ///< how many processes there are to be; 0: not known
 
-    std::array<std::byte, 32> entropy{}; ///< new random bytes at each start
-    std::uint64_t started_ms = 0;        ///< the wall clock at the start, in milliseconds
-    std::vector<stored_record> stored;   ///< all records of this process
-    wire::code_function code = nullptr;  ///< see config
+    /// Leave it zero: whatever takes this identity then draws it from the system. A test sets it to
+    /// repeat a run, with other bytes for each start.
+    std::array<std::byte, 32> entropy{};
+    std::uint64_t started_ms = 0;       ///< the wall clock at the start, in milliseconds
+    std::vector<stored_record> stored;  ///< all records of this process
+    wire::code_function code = nullptr; ///< see config
     std::size_t overhead = 0; ///< bytes that datagrams leave free for the transport, as for a seal
     std::vector<std::vector<std::byte>> accepted_secrets = {}; ///< see config
     /// For members that are replaced without their disks: a process that finds no id of its own
@@ -68,5 +72,29 @@ inline config config_of(const identity& who) {
     made.max_blob = std::size_t{16} << 20U;
     return made;
 }
+
+namespace detail {
+
+/// Returns f(who). If `who` has no entropy, f gets a copy with entropy from the system.
+template <class F>
+auto with_entropy(const identity& who, F f) {
+    if (who.entropy != decltype(who.entropy){}) return f(who);
+    identity drawn = who;
+    for (std::size_t at = 0; at < drawn.entropy.size(); at += sizeof(std::uint64_t)) {
+        const std::uint64_t bits = wire::random_seed();
+        std::memcpy(&drawn.entropy[at], &bits, sizeof bits);
+    }
+    return f(drawn);
+}
+/// The same for f(who, settings). Settings without entropy get what is drawn, too.
+template <class F>
+auto with_entropy(const identity& who, config settings, F f) {
+    return with_entropy(who, [&](const identity& drawn) {
+        if (settings.entropy == who.entropy) settings.entropy = drawn.entropy;
+        return f(drawn, std::move(settings));
+    });
+}
+
+} // namespace detail
 
 } // namespace joinery::gossip

@@ -17,7 +17,6 @@
 #include <map>
 #include <optional>
 #include <span>
-#include <stdexcept>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -98,12 +97,11 @@ public:
     static constexpr std::size_t overhead = 3 + 4 + 8 + 8 + 8 + Aead::tag_bytes;
     static constexpr std::uint32_t patience = 60; ///< seconds that clocks may differ
 
-    /// Uses the name, the cluster, the random bytes and the time of the start. Throws
-    /// std::invalid_argument if there are no random bytes: two starts would use the same nonces.
+    /// Uses the name, the cluster, the entropy and the time of the start.
     explicit sealed_channel(const identity& who, std::size_t max_senders = 1024,
                             std::uint64_t max_seals = std::uint64_t{1} << 32U)
         : cluster_(hash_of(who.cluster)),
-          self_{hash_of(who.name), life_of(who)},
+          self_{hash_of(who.name), detail::with_entropy(who, life_of)},
           max_senders_(max_senders),
           max_seals_((std::min)(max_seals, std::uint64_t{1} << 32U)),
           start_(second_of(who.started_ms)),
@@ -297,8 +295,6 @@ private:
     }
     /// Everybody sees it, and must not learn the random bytes from it.
     static std::uint64_t life_of(const identity& who) {
-        if (who.entropy == decltype(who.entropy){})
-            throw std::invalid_argument("gossip: a sealed channel needs random bytes");
         return wire::mac(who.random(0), who.random(1))(who.random(2), detail::bytes_of("seal")).lo;
     }
 

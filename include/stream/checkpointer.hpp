@@ -52,7 +52,7 @@ public:
         : core_(detail::checkpointing::core::make(std::move(settings), seed, std::move(options),
                                                   codec::functions())) {}
     checkpointer(const gossip::identity& who, checkpointer_options options)
-        : checkpointer(gossip::config_of(who), who.random(0), std::move(options)) {}
+        : checkpointer(who, std::move(options), codec::functions()) {}
 
     /// The same on each machine and in each release. Precondition: key_groups is not 0.
     static std::uint32_t group_of(std::string_view key, std::uint32_t key_groups) {
@@ -147,8 +147,10 @@ protected:
     /// For the consumer.
     checkpointer(const gossip::identity& who, checkpointer_options options,
                  detail::checkpointing::summary_codec functions)
-        : core_(detail::checkpointing::core::make(gossip::config_of(who), who.random(0),
-                                                  std::move(options), std::move(functions))) {}
+        : core_(gossip::detail::with_entropy(who, [&](const gossip::identity& drawn) {
+              return detail::checkpointing::core::make(gossip::config_of(drawn), drawn.random(0),
+                                                       std::move(options), std::move(functions));
+          })) {}
 
 private:
     friend detail::checkpointing::copy_access;

@@ -31,6 +31,7 @@ struct folder {
 folder written() {
     gossip::identity who;
     who.name = "anna";
+    who.entropy.fill(std::byte{1});
     gossip_test::shop_replica at(who);
     gossip_test::simulated_store disk;
     gossip::random chance(1);

@@ -67,6 +67,24 @@ TEST_CASE("options out of range, or other than those of the files, are refused b
     CHECK_THROWS_AS(all[0].accept_loss(4, [](const write_result&) {}), std::out_of_range);
 }
 
+TEST_CASE("two starts from an identity without entropy write under different ids") {
+    gossip::identity who;
+    who.name = "anna";
+    const auto log_of_start = [&] {
+        account_node started(who, {.shards = 1});
+        std::vector<std::byte> log;
+        for (gossip::time_point now{1h}; now < gossip::time_point{1h + 5s}; now += 100ms) {
+            started.tick(now);
+            while (const auto write = started.poll_store()) {
+                if (write->name.starts_with("shards-log-")) log.append_range(write->bytes);
+                started.stored(write->id);
+            }
+        }
+        return log;
+    };
+    CHECK((log_of_start() != log_of_start()));
+}
+
 TEST_CASE("status and events show the founding, the copies and the members") {
     bank all = settled(4, {.shards = 4});
     for (const char* space : {"anna", "bert"}) all.write(3, space, increment{});

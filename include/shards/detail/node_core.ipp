@@ -312,7 +312,10 @@ template <class>
 std::unique_ptr<node_core>
 node_core::make(const gossip::identity& who, const gossip::config& settings, const options& chosen,
                 std::uint32_t state_type, std::unique_ptr<const schema> types) {
-    return std::make_unique<node_core_impl>(who, settings, chosen, state_type, std::move(types));
+    const auto start = [&](const gossip::identity& drawn, const gossip::config& its) {
+        return std::make_unique<node_core_impl>(drawn, its, chosen, state_type, std::move(types));
+    };
+    return gossip::detail::with_entropy(who, settings, start);
 }
 
 } // namespace joinery::shards::detail

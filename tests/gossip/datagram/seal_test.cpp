@@ -345,17 +345,16 @@ TEST_CASE("who has sealed a datagram is told, and which of its lives") {
     CHECK(from.life == 77);
 }
 
-TEST_CASE("two starts of a name share no nonce, and none is made without random bytes") {
+TEST_CASE("two starts of a name share no nonce, also if they are given no entropy") {
     std::vector<bytes> used;
-    for (std::uint64_t random = 1; random <= 20; ++random) {
-        gossip::sealed_channel<nonce_recorder> each(start_of("a", random));
+    for (std::uint64_t start = 0; start < 20; ++start) {
+        gossip::sealed_channel<nonce_recorder> each(start_of("a", start % 2 == 0 ? 0 : start));
         each.add_key(1, {&used});
         for (int i = 0; i < 50; ++i) each.seal({});
     }
     std::sort(used.begin(), used.end());
     CHECK(std::adjacent_find(used.begin(), used.end()) == used.end());
     CHECK(used.size() == 1000);
-    CHECK_THROWS_AS(channel(start_of("a", 0)), std::invalid_argument);
 }
 
 TEST_CASE("a sender's count begins anew after 2^32 datagrams, and nothing is lost or repeated") {

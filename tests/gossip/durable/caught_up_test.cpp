@@ -54,6 +54,42 @@ TEST_CASE("a replica that awaits nobody else is caught up") {
     CHECK(all[0].caught_up());
 }
 
+TEST_CASE("without an expected size, a member that has not met its seeds is no majority") {
+    cluster all;
+    all.seeds = {"n0", "n1"};
+    SUBCASE("on a new disk") { all.add(1); }
+    SUBCASE("on a disk that has only run alone") {
+        all.expect = 1;
+        all.add(1);
+        all.write(0);
+        all.run(1s);
+        all.expect = 0;
+        all.restart(0);
+    }
+    all.write(0);
+    const auto reaches = [&](by level) {
+        return all.run_until([&] { return all[0].acknowledged(all[0].latest(), level); }, 5s);
+    };
+    CHECK(reaches(by::here));
+    CHECK_FALSE(reaches(by::majority));
+    CHECK_FALSE(reaches(by::majority_stored));
+    all.add(1);
+    CHECK(reaches(by::majority_stored));
+}
+
+TEST_CASE("replicas whose identities have no entropy lose no write with a replaced disk") {
+    cluster all;
+    all.gives_entropy = false;
+    all.found(3);
+    for (int life = 0; life < 3; ++life) {
+        all.write(0, 2);
+        all.run(1s);
+        all.restart_empty(0);
+    }
+    all.run(5s);
+    CHECK(static_cast<std::uint64_t>(all[0].state().orders.value()) == all.orders);
+}
+
 TEST_CASE("a cluster that starts all at once catches up, new or from its disks") {
     for (const std::size_t expect : {0U, 3U}) {
         cluster all;

@@ -24,6 +24,7 @@ struct replica_cluster {
     std::size_t expect = 0;
     std::vector<std::string> seeds = {"n0", "n1", "n2"};
     ms step{10};
+    bool gives_entropy = true;
     std::function<void()> each_step = [] {};
     std::function<void(joinery::gossip::config&)> configure = [](auto&) {};
     std::deque<simulated_store> disks;
@@ -38,7 +39,8 @@ struct replica_cluster {
         who.name = who.address = "n" + std::to_string(i);
         who.seeds = seeds;
         who.expect = expect;
-        for (auto& each : who.entropy) each = static_cast<std::byte>(chance.next());
+        if (gives_entropy)
+            for (auto& each : who.entropy) each = static_cast<std::byte>(chance.next());
         who.stored = disks[i].records();
         auto settings = joinery::gossip::config_of(who);
         configure(settings);

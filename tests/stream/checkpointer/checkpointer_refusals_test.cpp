@@ -66,6 +66,20 @@ TEST_CASE("each option out of range is refused with its limits") {
                                 .object_bytes = 16U << 20U}));
 }
 
+TEST_CASE("two starts from an identity without entropy greet as different members") {
+    gossip::identity who;
+    who.name = who.address = "anna";
+    who.seeds = {"bert"};
+    const auto greeting = [&] {
+        checkpointer started(who, {.job = "j"});
+        started.tick({});
+        std::vector<std::byte> buffer(2048);
+        buffer.resize(started.poll_outgoing(buffer).value().size);
+        return buffer;
+    };
+    CHECK((greeting() != greeting()));
+}
+
 TEST_CASE("a refused snapshot says why, and leaves its epoch open") {
     testing::memory_store store;
     single<crdt::g_counter> one{store, {.job = "job", .key_groups = 2, .inputs = {"a"}}};

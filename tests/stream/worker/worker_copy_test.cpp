@@ -52,6 +52,7 @@ private:
     static gossip::identity identity() {
         gossip::identity who;
         who.name = who.address = "anna";
+        who.entropy.fill(std::byte{1});
         return who;
     }
     void run_live() {

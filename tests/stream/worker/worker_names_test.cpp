@@ -55,4 +55,12 @@ TEST_CASE("workers refuse a job whose totals are a struct of another name") {
     CHECK(welcomes<word_count>("sales"));
 }
 
+TEST_CASE("two workers that start from an identity without entropy have different ids") {
+    gossip::identity who;
+    who.name = "anna";
+    const auto start = [&] { return stream::worker<visits>(who, {.partitions = 1}).self(); };
+    const crdt::replica_id first = start();
+    CHECK((start() != first || start() != first)); // an id has only 22 random bits
+}
+
 } // namespace worker_names_test

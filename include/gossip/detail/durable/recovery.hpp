@@ -64,7 +64,8 @@ public:
 
     std::set<std::uint64_t> moved_logs; ///< see snapshot_head; those that are still there
     electorate members;
-    bool may_store_members = true; ///< false: their record cannot be read
+    bool has_members = false;      ///< their record was read
+    bool may_store_members = true; ///< false: it cannot be read
     bool is_joining = false;       ///< see joining_marker
     crdt::replica_id id;
     std::uint64_t run = 0;
@@ -115,6 +116,7 @@ private:
             members = std::move(*read);
         else
             has_damaged_members_ = true;
+        has_members = record->readable && !has_damaged_members_;
         if (has_damaged_members_) note_damage("the list of members is damaged");
     }
 

@@ -32,6 +32,7 @@ public:
         : writer_(who, its, found),
           engine_(for_run(std::move(settings), writer_.run), seed_of(who), state),
           quorums_(who.expect, std::move(found.members)),
+          had_members_(found.has_members),
           may_store_members_(found.may_store_members),
           catch_up_(engine_.parts, who.expect, found.is_joining || state.stored().is_blank(),
                     state.has_presence_field()) {
@@ -124,6 +125,7 @@ public:
             engine_.parts.dissemination.expect_delivery(peers(), whom != by::another);
         if (of.update > writer_.log.stored()) return false;
         if (whom == by::here) return true;
+        if (whom != by::another && !knows_cluster_size()) return false;
         if (whom != by::another && is_own_majority()) return true;
         if (of.item == no_item) return false;
         if (whom == by::another) return quorums_.another.reached(of.update, of.item);
@@ -249,6 +251,12 @@ private:
         return {engine_.parts, peers(), writer_, state};
     }
     crdt::replica_id new_id(std::uint64_t happened) { return writer_.new_id(peers(), happened); }
+    /// Without identity::expect, a new member learns it by catching up.
+    bool knows_cluster_size() const {
+        const auto behind = engine_.parts.behind;
+        if (!quorums_.follows_members() || behind == 0) return true;
+        return had_members_ && (behind & standing::blank) == 0;
+    }
 
     /// Runs each part after a datagram, a tick or a completed write.
     void attend(replica_port& state, bool ticks = false) noexcept {
@@ -344,6 +352,7 @@ private:
     ticket latest_;
     quorums<Void> quorums_;
     promises<Void> promises_;
+    bool had_members_; ///< on the disk, at the start
     bool may_store_members_;
     std::uint64_t roster_seen_ = 0; ///< its changes
     catch_up<Void> catch_up_;
@@ -359,8 +368,10 @@ template <class Void>
 std::unique_ptr<replica_core> replica_core::make(const identity& who, config settings,
                                                  const rules& its, replica_port& state) {
     disk_scan<Void> found(settings.name, who.stored, settings.limits, state.stored());
-    return std::unique_ptr<replica_core>(
-        new replica_core_impl<Void>(who, std::move(settings), its, state, std::move(found)));
+    return with_entropy(who, std::move(settings), [&](const identity& drawn, config chosen) {
+        return std::unique_ptr<replica_core>(
+            new replica_core_impl<Void>(drawn, std::move(chosen), its, state, std::move(found)));
+    });
 }
 
 template <class Void>

@@ -26,13 +26,15 @@ struct replica_writer {
     replica_writer(const identity& who, const safety_rules& its, disk_scan<Void>& found)
         : rules(its),
           chance(wire::mix(wire::mix(who.random(0), who.random(1)), who.started_ms)),
-          run((std::max)(who.started_ms << 22U | (chance.next() & 0x3fffffU), found.run + 1)),
+          run((std::max)(who.started_ms << 22U, found.run + 1) + (chance.next() & 0x3fffffU)),
           log(found.take_disk()),
           snapshots(its.least_log, std::move(found.moved_logs), !found.found) {}
 
     safety_rules rules;
     random chance;
-    std::uint64_t run; ///< the engine's incarnation, greater at each start
+    /// The engine's incarnation, greater at each start. Two starts from one image of the disk differ
+    /// in it, also without a clock.
+    std::uint64_t run;
 
     crdt::replica_id id;
     std::uint64_t number = 0;                ///< of its updates under this id

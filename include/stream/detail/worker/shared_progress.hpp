@@ -211,8 +211,9 @@ private:
     static gossip::config settings(const gossip::identity& who, const worker_options& options,
                                    job_name name) {
         gossip::config made = gossip::config_of(who);
-        // The timestamp orders the restarts of one name; the low bits are random.
-        made.incarnation = (who.started_ms << 22U) | (who.random(2) >> 42U);
+        // The timestamp orders the restarts of one name; the low bits are random. With 0,
+        // the engine would draw it.
+        made.incarnation = std::max<std::uint64_t>(who.started_ms << 22U | who.random(2) >> 42U, 1);
         made.interval = options.interval;
         made.max_datagram = options.max_datagram - (std::min)(who.overhead, options.max_datagram);
         made.push_bytes = 256;

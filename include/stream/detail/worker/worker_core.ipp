@@ -109,7 +109,9 @@ public:
     // A live job.
 
     void make_live(const gossip::identity& who, const job_port& job) override {
-        live_.emplace(who, options_, job.windows());
+        gossip::detail::with_entropy(who, [&](const gossip::identity& drawn) {
+            live_.emplace(drawn, options_, job.windows());
+        });
         shared_.info().line = live_line(options_.job_version);
     }
     void own(const job_port&, std::span<const std::uint32_t> partitions) override {
@@ -432,7 +434,9 @@ template <class Void>
 std::unique_ptr<worker_core> worker_core::make(const gossip::identity& who,
                                                const worker_options& options, std::string version,
                                                job_name name) {
-    return std::make_unique<worker_parts<Void>>(who, options, std::move(version), name);
+    return gossip::detail::with_entropy(who, [&](const gossip::identity& drawn) {
+        return std::make_unique<worker_parts<Void>>(drawn, options, std::move(version), name);
+    });
 }
 
 template <class Void>
