@@ -46,7 +46,6 @@ struct replica_rules {
     static constexpr bool tells_what_is_stored = true; ///< and nothing else
     static constexpr bool asks_first = true;           ///< what others know of it, after a start
     static constexpr bool heeds_news = true; ///< that somebody knows more of it than it does
-    static constexpr bool renames = true;    ///< what it wrote before it heard of that
     static constexpr std::uint64_t least_log = 64 * 1024; ///< bytes before a new one is begun
 };
 
@@ -59,11 +58,11 @@ struct replica_rules {
 ///     while (auto write = replica.poll_store()) disk.push(*write);    // later stored(), failed()
 ///     while (auto event = replica.poll_event()) log(*event);
 ///
-/// State      an engine; the journal of all changes; until the first answer after a start, what
-///            was found on the disk, and what was written since.
-/// Invariant  nobody is told of an update before it is stored. A replica that starts under the id
-///            that it had asks what others know of that before it tells anything; if they know more
-///            than it does, it goes on under a new id.
+/// State      an engine; the journal of all changes; after a start, what the members have said of
+///            its id.
+/// Invariant  nobody is told of an update before it is stored. After a restart it writes under a
+///            new id, until all members have said that they know no more of the old one than the
+///            disk does. One that awaits no peer keeps its id, and asks before it tells anything.
 /// Cost       as an engine; an update, own or received, is logged once; a snapshot when the log is
 ///            as long as the last one, of a large state in pieces, one for each write.
 /// Source     riak_kv#679, and output commit: Strom and Yemini 1985.
@@ -83,8 +82,8 @@ public:
                                            rules(), state_)) {}
 
     const State& state() const { return state_.local.state().state; }
-    /// The id that it writes under now. With identity::hand_on_ids it can change before
-    /// caught_up(), and at quiesce().
+    /// The id that it writes under now. After a restart it is a new one until all members have
+    /// answered. With identity::hand_on_ids it can change before caught_up(), and at quiesce().
     crdt::replica_id self() const { return core_->self(); }
 
     /// Either f(State&, replica_id), which makes exactly one mutator call and returns its delta; or
@@ -187,7 +186,7 @@ public:
         return core_->engine().poll_event(state_);
     }
 
-    /// See engine::seal. Messages wait neither for the disk nor for the first answer after a start.
+    /// See engine::seal. Messages wait neither for the disk nor for any answer after a start.
     std::optional<outgoing> seal(crdt::replica_id to, std::span<const std::byte> bytes,
                                  std::span<std::byte> buffer) {
         return core_->engine().seal(to, bytes, buffer);
@@ -263,10 +262,14 @@ private:
     friend const detail::engine_core& joinery_core_of(const replica& of) {
         return of.core_->engine();
     }
+    /// For shards, likewise. Unlike self(), it changes only if the disk is new, copied or outdated.
+    friend crdt::replica_id joinery_stored_id_of(const replica& of) {
+        return of.core_->stored_id();
+    }
 
     detail::presence_fields<State>& presence() { return state_.local.watches.presence; }
     static detail::replica_core::rules rules() {
-        return {Rules::tells_what_is_stored, Rules::asks_first, Rules::heeds_news, Rules::renames,
+        return {Rules::tells_what_is_stored, Rules::asks_first, Rules::heeds_news,
                 Rules::least_log};
     }
 
@@ -282,7 +285,7 @@ private:
         const auto number = [&](shared& all, shared& made) {
             if (crdt::equal(made.state, bottom_)) return;
             changed = true;
-            const auto [own, mark] = core.begin_update(id);
+            const auto [own, mark] = core.begin_update(state_, id);
             if (made.numbers.size() != 0) made.numbers = {};
             if (mark.counter != 0)
                 made.numbers = crdt::version_vector::of(mark.replica, mark.counter);
@@ -290,8 +293,8 @@ private:
             // In transit, a part may carry more numbers than it does here.
             const std::size_t most = inner.settings().max_blob;
             if (bytes.size() > most - most / 8) oversized = state_.oversized_part(made, most);
-            if (oversized != 0 && !core.is_own_majority())
-                if (inner.settings().check_updates || undo(all)) throw value_too_large(oversized);
+            if (oversized != 0 && (inner.settings().check_updates || undo(all)))
+                throw value_too_large(oversized);
             all.numbers.merge(made.numbers);
         };
         try {

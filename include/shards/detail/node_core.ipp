@@ -43,8 +43,8 @@ public:
             if (!store[shard].context.empty())
                 throw std::invalid_argument("shards: drain this member before its weight is 0");
         // A disk that has survived one restart is likely to survive the next, and keeps its ids.
-        store.logs_ids = !who.hand_on_ids || store.life() == table.replica.self();
-        store.set_life(table.replica.self());
+        store.logs_ids = !who.hand_on_ids || store.life() == table.life();
+        store.set_life(table.life());
         follow_table();
     }
 
@@ -247,7 +247,7 @@ private:
                 env.tell(event->kind) = std::move(*event);
         }
         if (has_news) refresh_peers();
-        store.set_life(table.replica.self());
+        store.set_life(table.life());
     }
     void refresh_peers() {
         const std::uint64_t before = peers.changes();

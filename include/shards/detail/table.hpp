@@ -54,6 +54,9 @@ public:
     std::map<std::string, detail::layout> foreign; ///< listed with another layout
     causal_context founding;
 
+    /// Changes if the files are new, copied or outdated.
+    crdt::replica_id life() const { return joinery_stored_id_of(replica); }
+
     /// Brings the members above up to date. False if the replica has not changed.
     bool refresh() {
         const bool is_due = awaits_listings_ && has_foundings() && replica.caught_up();

@@ -15,6 +15,7 @@
 #include <stdexcept>
 #include <string>
 #include <tuple>
+#include <utility>
 #include <vector>
 
 namespace effect_test {
@@ -98,14 +99,16 @@ struct shops : gossip_test::replica_cluster<gossip_test::shop_replica> {
         REQUIRE_THROWS_AS(replica.update(too_large), gossip::value_too_large);
         REQUIRE((seen() == before));
     }
-    // As a replica that is alone does.
+    // As a replica with a higher limit does.
     void store_oversized() {
-        expect = 1;
-        restart(0);
+        const auto usual = std::exchange(configure, [](gossip::config&) {});
+        restart_cut_off();
         put(1, std::string(5000, 'x'));
         run(1s);
-        expect = 3;
+        configure = usual;
         restart(0);
+        net.heal();
+        REQUIRE(get(0, 1).size() == 5000);
     }
     // Three orders reach only n0 and n1. Then all stop, and the disk of n0 loses them.
     void roll_back_past_a_majority() {
@@ -360,14 +363,25 @@ TEST_CASE("with check_updates a value above max_blob changes nothing") {
     CHECK(all[0].state() == shop_state{});
 }
 
-TEST_CASE("a replica without peers takes a value above max_blob, with check_updates too") {
-    shops all(4000, true);
-    all.expect = 1;
-    all.restart_cut_off();
-    CHECK(all.is_stored(all.put(1, std::string(5000, 'x'))));
+TEST_CASE(
+    "a replica without peers refuses a value above max_blob too, and keeps its other writes") {
+    for (unsigned variant = 0; variant < 8; ++variant) {
+        INFO(variant);
+        shops all(4000, (variant & 1U) != 0);
+        all.expect = (variant & 2U) != 0 ? 1 : 0;
+        all.seeds = {};
+        all.net.partition({{0}});
+        all.restart_empty(0);
+        all.order(5);
+        if ((variant & 4U) != 0) all.restart(0);
+        all.order(2);
+        all.check_refusal();
+        all.order(1);
+        all.heal_and_count();
+    }
 }
 
-TEST_CASE("updates after a rollback move to a new id, however many starts they span (rule I5)") {
+TEST_CASE("updates after a rollback count once, however many starts they span (rule I5)") {
     int lost = 3, each_run = 2, starts = 2;
     bool leaves = false;
     SUBCASE("fewer were lost than are written") {}
@@ -391,7 +405,7 @@ TEST_CASE("updates after a rollback move to a new id, however many starts they s
     CHECK(all.told(0, event_kind::new_incarnation) == 1);
 }
 
-TEST_CASE("updates that were sent count once, although a rolled-back disk has them as withheld") {
+TEST_CASE("updates that were sent count once, although a rolled-back disk has them as unsent") {
     shops all;
     all.order(20);
     all.restart_cut_off();
@@ -406,17 +420,17 @@ TEST_CASE("updates that were sent count once, although a rolled-back disk has th
     all.heal_and_count();
 }
 
-TEST_CASE("withheld updates that return through a copy of the disk count once (rule I5)") {
+TEST_CASE("unsent updates that return through a copy of the disk count once (rule I5)") {
     for (unsigned variant = 0; variant < 16; ++variant) {
         const bool is_backup = (variant & 1U) != 0, writes_on = (variant & 2U) != 0;
         const bool restarts = (variant & 4U) != 0, awaits_nobody = (variant & 8U) != 0;
         INFO(variant);
         shops all;
         all.order(5);
+        const auto id = all[0].self();
         if (awaits_nobody) all.expect = 1;
         all.restart_cut_off();
         all.order(10);
-        const auto id = all[0].self();
         const auto records = all.disks[0].records();
         all.disks[1].restore(is_backup ? gossip::stored_replica<shop_state>(records).backup()
                                        : records);
@@ -425,6 +439,7 @@ TEST_CASE("withheld updates that return through a copy of the disk count once (r
         all.expect = 3;
         all.restart(1);
         all.heal_and_count();
+        all.run(1s);
         CHECK(all[0].self() == id);
         CHECK(all.told(0, event_kind::writes_in_doubt) == 0);
     }
@@ -440,7 +455,7 @@ TEST_CASE("a rollback is noticed although the first member to answer lags (rule 
     all.heal_and_count();
 }
 
-TEST_CASE("a member that answers too late to prevent a loss has it reported") {
+TEST_CASE("no write is lost although the only member that knows better answers late (rule I4)") {
     for (unsigned variant = 0; variant < 8; ++variant) {
         const bool was_cut_off = (variant & 1U) != 0, writes_late = (variant & 2U) != 0;
         const bool is_rolled_back = (variant & 4U) != 0;
@@ -456,29 +471,102 @@ TEST_CASE("a member that answers too late to prevent a loss has it reported") {
         CHECK(all.is_stored(all[0].latest()));
         all.net.heal();
         if (!was_cut_off) all.restart(1);
-        all.run(15s);
-        CHECK(all.told(0, event_kind::writes_in_doubt) == (is_rolled_back ? 1 : 0));
+        all.heal_and_count();
+        CHECK(all.told(0, event_kind::new_incarnation) == (is_rolled_back ? 1 : 0));
     }
 }
 
-TEST_CASE("a second rollback that undoes the move to a new id is reported") {
+TEST_CASE("a backup that is taken right after a rollback loses no write when it is restored") {
+    shops all;
+    all.order(20);
+    const auto image = all.disks[0].disk;
+    all.order(3);
+    all.disks[0].disk = image;
+    all.restart_cut_off();
+    all.order(2);
+    all.disks[0].restore(gossip::stored_replica<shop_state>(all.disks[0].records()).backup());
+    all.restart(0);
+    all.heal_and_count();
+}
+
+TEST_CASE("a restart costs an id only for a write before all members have answered") {
+    shops all;
+    all.order(1);
+    const auto id = all[0].self();
+    const auto count_ids = [&] { return all[1].statistics().replica->ids.replica_ids; };
+    std::size_t ids = 1;
+    SUBCASE("a write after catching up") {
+        all.restart(0);
+        REQUIRE(all.catches_up(0));
+        all.order(1);
+    }
+    SUBCASE("a write at once") {
+        all.restart(0);
+        all.order(1);
+        ++ids;
+    }
+    SUBCASE("a member is down") {
+        all.net.stop(2);
+        all.restart(0);
+        REQUIRE(all.run_until([&] { return all[0].caught_up(); }, 3s));
+        all.run(60s);
+        all.order(1);
+        ++ids;
+        all.restart(2);
+    }
+    all.run(5s);
+    CHECK(all[0].self() == id);
+    all.order(1);
+    all.heal_and_count();
+    CHECK(count_ids() == ids);
+}
+
+TEST_CASE("an id of which others knew more is not resumed after a later restart (rule I5)") {
+    shops all;
+    all.order(20);
+    const auto id = all[0].self();
+    const auto image = all.disks[0].disk;
+    all.order(3);
+    all.disks[0].disk = image;
+    for (int starts = 0; starts < 2; ++starts) {
+        all.restart(0);
+        all.heal_and_count();
+        all.run(3s);
+        CHECK(all[0].self() != id);
+    }
+}
+
+TEST_CASE("a founder's disk from before it had peers loses no write either (rule I5)") {
+    shops all;
+    all.order(20);
+    const auto image = all.disks[0].disk;
+    all.order(3);
+    all.disks[0].disk = image;
+    all.expect = 1;
+    all.restart_cut_off();
+    all.order(5);
+    all.heal_and_count();
+    CHECK(all.told(0, event_kind::new_incarnation) == 1);
+}
+
+TEST_CASE("a second rollback, to an image from after the first, loses no write") {
     shops all;
     all.order(20);
     auto image = all.disks[0].disk;
     all.order(3);
     all.disks[0].disk = image;
     all.restart_cut_off();
-    SUBCASE("fewer were moved than lost") { all.order(1); }
-    SUBCASE("more were moved") { all.order(6); }
+    SUBCASE("fewer were written than lost") { all.order(1); }
+    SUBCASE("more were written") { all.order(6); }
     image = all.disks[0].disk;
     all.heal_and_count();
     all.disks[0].disk = image;
     all.restart(0);
-    all.run(3s);
-    CHECK(all.told(0, event_kind::writes_in_doubt) == 1);
+    all.order(2);
+    all.heal_and_count();
 }
 
-TEST_CASE("a rollback of both disk and clock is reported if it hides which updates were sent") {
+TEST_CASE("a rollback of both disk and clock loses no write") {
     shops all; // each start is at the same time
     all.order(20);
     const auto image = all.disks[0].disk;
@@ -491,10 +579,7 @@ TEST_CASE("a rollback of both disk and clock is reported if it hides which updat
     all.restart_cut_off();
     all.order(4);
     all.restart_cut_off();
-    all.net.heal();
-    all.run(15s);
-    const bool is_exact = all[1].state().orders.value() == all.orders;
-    CHECK((is_exact || all.told(0, event_kind::writes_in_doubt) == 1));
+    all.heal_and_count();
 }
 
 TEST_CASE("a crash during the first start leaves nothing that looks like a lost snapshot") {

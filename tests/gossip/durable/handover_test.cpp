@@ -132,9 +132,9 @@ struct forger {
            const std::vector<std::byte>& estate)
         : state(gossip::config_of(who)),
           core(gossip::detail::replica_core::make(who, gossip::config_of(who),
-                                                  {true, true, true, true, 512}, state)) {
+                                                  {true, true, true, 512}, state)) {
         const auto nothing = [] {};
-        core->begin_update(id);
+        core->begin_update(state, id);
         core->commit_update(state, {state.held({}), number, 0}, nothing, nothing);
         core->quiesce(state, [&] { return estate; });
     }

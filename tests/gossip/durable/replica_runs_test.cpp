@@ -25,7 +25,7 @@ std::uint64_t as_usual(std::uint64_t runs) {
 // Plays so many runs, in which all of `expected` has to happen.
 void play(std::uint64_t runs, disk_trouble trouble, std::initializer_list<const char*> expected) {
     std::map<std::string, std::uint64_t> all;
-    for (const std::uint64_t seed : seeds(as_usual(runs))) {
+    for (const std::uint64_t seed : seed_range(as_usual(runs))) {
         INFO("JOINERY_SEED=" << seed);
         replica_world world(seed, trouble);
         CHECK(world.run() == "");
@@ -68,13 +68,27 @@ TEST_CASE("nor by disks that are set back to an earlier state") {
          {"disks set back", "restarts before an answer", "new incarnations"});
 }
 
+TEST_CASE("nor if the members that know better are down or cut off (rule I4)") {
+    play(100, disk_trouble::sudden, {"writes left on a peer's disk", "new incarnations"});
+}
+
+TEST_CASE("nor if the identities have no entropy") {
+    replica_world::repeats = false;
+    play(20, disk_trouble::seen, {"damaged disks"});
+    play(20, disk_trouble::sudden, {"disks set back"});
+    replica_world::repeats = true;
+}
+
 TEST_CASE("whatever happens to disks, all replicas end equal, and conflicts are told (rule I6)") {
-    play(200, disk_trouble::any, {"disks set back", "conflicts"});
+    play(100, disk_trouble::any, {"disks set back"});
+    droppable_rules::asks_first = false; // or hardly any dot is used twice
+    play(100, disk_trouble::any, {"disks set back", "conflicts"});
+    droppable_rules::asks_first = true;
 }
 
 TEST_CASE("what is on a majority of disks survives a blackout and a lost disk") {
     std::uint64_t confirmed = 0;
-    for (const std::uint64_t seed : seeds(as_usual(100))) {
+    for (const std::uint64_t seed : seed_range(as_usual(100))) {
         INFO("JOINERY_SEED=" << seed);
         replica_world world(seed, disk_trouble::seen);
         CHECK(world.run_to_blackout(joinery::gossip::by::majority_stored) == "");
@@ -110,17 +124,18 @@ TEST_CASE("taking a missing log for an empty one is found (rule I3)") {
           }) > 0);
 }
 
-TEST_CASE("telling before somebody has answered is found (rule I4)") {
+TEST_CASE("resuming an id before all have answered is found (rule I4)") {
     CHECK(found_without(droppable_rules::asks_first, disk_trouble::hidden) > 0);
 }
 
-TEST_CASE("ignoring that others know more is found, and so is keeping the old names (rule I5)") {
+TEST_CASE("ignoring that others know more is found (rule I5)") {
     CHECK(found_without(droppable_rules::heeds_news, disk_trouble::hidden) > 0);
-    CHECK(found_without(droppable_rules::renames, disk_trouble::hidden) > 0);
 }
 
 TEST_CASE("keeping the first of two payloads is found (rule I6)") {
+    droppable_rules::asks_first = false;
     CHECK(found_without(sayings::greater_wins, disk_trouble::any) > 0);
+    droppable_rules::asks_first = true;
 }
 
 TEST_CASE("replicas replay the recorded datagrams") {

@@ -46,6 +46,15 @@ gossip::identity identity_of(const std::string& name, std::uint64_t start, recor
     who.stored = std::move(stored);
     return who;
 }
+std::vector<std::byte> bytes_of_hex(const std::string& hex) {
+    std::vector<std::byte> bytes;
+    for (std::size_t at = 0; at < hex.size(); at += 2)
+        bytes.push_back(static_cast<std::byte>(std::stoi(hex.substr(at, 2), nullptr, 16)));
+    return bytes;
+}
+// The id that it resumes once all members have answered.
+crdt::replica_id id_of(const replica& started) { return joinery_stored_id_of(started); }
+
 void write(replica& to, const std::string& text) {
     to.update([&](notes& all, crdt::replica_id self) { return all.add(self, text); });
 }
@@ -116,16 +125,16 @@ struct office {
 
 } // namespace
 
-TEST_CASE("a replica that finds its files as they were goes on under its id") {
+TEST_CASE("a replica that finds its files as they were keeps its id on the disk") {
     crdt::replica_id id;
     const records stored = left_by("anna", &id);
     replica again(identity_of("anna", 2, stored));
-    CHECK(again.self() == id);
+    CHECK(id_of(again) == id);
     CHECK(again.state().size() == 3);
     CHECK(why(again).empty());
     auto unknown = stored;
     for (auto& each : unknown) each.born = 0;
-    CHECK(replica(identity_of("anna", 2, unknown)).self() == id); // a disk without births
+    CHECK(id_of(replica(identity_of("anna", 2, unknown))) == id); // a disk without births
     replica fresh(identity_of("anna", 2, {}));
     CHECK(why(fresh).empty()); // it is new, and that is no news
 }
@@ -151,7 +160,7 @@ TEST_CASE("what is wrong with the files is told, and what can be read stays") {
         each.happened(stored);
         replica again(identity_of("anna", 2, stored));
         CHECK(why(again).find(each.reason) != std::string::npos);
-        CHECK(again.self() != id);
+        CHECK(id_of(again) != id);
         CHECK(again.state().size() == each.left);
         // The next start finds all of that in order.
         simulated_store store;
@@ -160,7 +169,7 @@ TEST_CASE("what is wrong with the files is told, and what can be read stays") {
         store.sync(again, chance);
         replica third(identity_of("anna", 3, store.records()));
         CHECK(why(third).empty());
-        CHECK(third.self() == again.self());
+        CHECK(id_of(third) == id_of(again));
         CHECK(third.state().size() == each.left);
         CHECK(store.lose("replica-joining") == (each.left == 0));
         CHECK(store.disk.size() == 2); // the logs of before are gone
@@ -189,7 +198,7 @@ TEST_CASE("a record that cannot be read stays, and counts once it can be read") 
         store.sync(healed, chance);
         CHECK(store.disk.size() == 2);
         replica next(identity_of("anna", 7, store.records()));
-        CHECK(next.self() == healed.self());
+        CHECK(id_of(next) == id_of(healed));
         CHECK(next.state() == healed.state());
     }
 }
@@ -199,7 +208,7 @@ TEST_CASE("a log with a torn end keeps what is before it, and a later program's 
     records stored = left_by("anna", &id);
     stored[1].bytes.resize(stored[1].bytes.size() - 3);
     replica torn(identity_of("anna", 2, stored));
-    CHECK(torn.self() == id);
+    CHECK(id_of(torn) == id);
     CHECK(torn.state().size() == 2);
     stored = left_by("anna");
     gossip::log_file log(gossip::log_file::number_of(stored[1].name));
@@ -209,6 +218,32 @@ TEST_CASE("a log with a torn end keeps what is before it, and a later program's 
     const auto more = log.write(1);
     stored[1].bytes.insert(stored[1].bytes.end(), more.begin(), more.end());
     CHECK_THROWS_AS(replica(identity_of("anna", 2, stored)), joinery::wire::decode_error);
+}
+
+TEST_CASE("the files of 0.9 with the withheld updates of three runs open whole") {
+    const auto snapshot = bytes_of_hex(
+        "4a4e02c21f0f6004616e6e61f6b36c0384cbbca925d6c1005af9f3625924e8852366a08a00366e0100000000"
+        "0000dc974ee2f62dc62ca597ae21a5707931");
+    const auto log = bytes_of_hex(
+        "3501024885ac0f1f0153969fec9a8951fa0100000153969fec9a8951fa010001010572756e2031fca87a500a"
+        "0153969fec9a8951fa0122089447aa367edf1b0253969fec9a8951fa25d6c1005af9f362b4bde982d095ffbc"
+        "3101e65cd2a54ff148c34601024885ac0f1f0153969fec9a8951fa0101000153969fec9a8951fa0100010205"
+        "72756e2032fca87a501b02077053e3fb89742c53969fec9a8951fab4bde982d095ffbc31027cb6a8ebea439c"
+        "291b0253969fec9a8951fa25d6c1005af9f362f2aa8b83d095ffbc31029f917ddbbb28f33b4601024885ac0f"
+        "1f0153969fec9a8951fa0102000153969fec9a8951fa010001030572756e2033fca87a501b02077053e3fb89"
+        "742c53969fec9a8951faf2aa8b83d095ffbc310326d7454441d5ad231b0253969fec9a8951fa1f4539015af9"
+        "f362f3ae9785d095ffbc310358da7622ba68cda04601024885ac0f1f0153969fec9a8951fa0103000153969f"
+        "ec9a8951fa010001040572756e2034fca87a501b02077053e3fb89742c53969fec9a8951faf3ae9785d095ff"
+        "bc31042a8d584847a24b3a");
+    office at({"anna", "bert", "carl"});
+    at.stores[0].disk = {{"replica", {snapshot, 0}}, {"replica-log-8aa0662385e82459", {log, 0}}};
+    at.net.restart(0, replica(identity_of("anna", 5, at.stores[0].records())));
+    at.run(5s);
+    write(at.net.engine(0), "run 5");
+    at.run(1s);
+    for (int run = 1; run <= 5; ++run) CHECK(at.has(2, "run " + std::to_string(run)));
+    CHECK(at.net.engine(0).self().value == 18037349281083397715U);
+    CHECK(why(at.net.engine(0)).empty());
 }
 
 TEST_CASE("a change that the delta lacks is on the disk, and in the feed") {
@@ -312,7 +347,7 @@ TEST_CASE("who leaves saves what it has received") {
     CHECK(start(1, "bert").state().contains("milk"));
 }
 
-TEST_CASE("a replica that is alone keeps its updates to itself over restarts, then all arrives") {
+TEST_CASE("what a replica writes alone over restarts arrives, and it resumes its id") {
     office at({"anna", "bert", "carl"});
     at.run(3s);
     at.net.stop(1);
@@ -323,10 +358,12 @@ TEST_CASE("a replica that is alone keeps its updates to itself over restarts, th
         write(at.net.engine(0), "note " + std::to_string(life));
         at.run(3s);
     }
-    CHECK(std::as_const(at.net).engine(0).self() == id);
     at.net.restart(1, replica(identity_of("bert", 9, at.stores[1].records())));
     at.run(5s);
     for (const char* each : {"note 2", "note 3", "note 4"}) CHECK(at.has(1, each));
+    CHECK(std::as_const(at.net).engine(0).self() != id); // carl may know more
+    at.net.restart(2, replica(identity_of("carl", 9, at.stores[2].records())));
+    at.run(5s);
     CHECK(std::as_const(at.net).engine(0).self() == id);
     CHECK(count_of(take_events(at.net.engine(0)), event_kind::new_incarnation) == 0);
 }
@@ -343,7 +380,6 @@ TEST_CASE("a disk that was set back shows when others know more, and nothing wri
     at.stores[0] = old;
     at.net.restart(0, replica(identity_of("anna", 2, old.records())));
     write(at.net.engine(0), "since the start");
-    CHECK(std::as_const(at.net).engine(0).self() == id);
     at.run(5s);
     const auto told = take_events(at.net.engine(0));
     REQUIRE(count_of(told, event_kind::new_incarnation) == 1);
@@ -393,12 +429,12 @@ TEST_CASE("a log with any changed byte gives a new id, and is never erased") {
         store.disk.at(whole[1].name).bytes[at] ^= std::byte{0x40};
         replica again(identity_of("anna", 2, store.records()));
         REQUIRE(why(again).starts_with(whole[1].name + " is damaged at byte"));
-        CHECK(again.self() != id);
+        CHECK(id_of(again) != id);
         write(again, "d");
         store.sync(again, chance);
         replica third(identity_of("anna", 3, store.records()));
         store.sync(third, chance);
-        CHECK(third.self() == again.self());
+        CHECK(id_of(third) == id_of(again));
         CHECK(third.state() == again.state());
         CHECK(store.disk.contains(whole[1].name));
         CHECK(count_of(take_events(third), event_kind::store_damaged) == 1);

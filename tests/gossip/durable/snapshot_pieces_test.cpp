@@ -275,6 +275,8 @@ TEST_CASE("updates that move to a new id while pieces are written count once (ru
     order(all[0], ++orders);
     all.run(2s);
     all.disks[0].disk = backup;
+    all.disks[0].lose("replica-members");
+    all.seeds = {}; // so it awaits no peer
     all.restart(0);
     const auto former = all[0].self();
     // Its disk does one write at a time from now on.
@@ -288,7 +290,9 @@ TEST_CASE("updates that move to a new id while pieces are written count once (ru
         REQUIRE(recovery("n0", copy.records(), {}).content.state.orders.value() <= orders);
     };
     all.net.partition({{0}});
-    while (all.disks[0].disk.size() < backup.size() + 1) {
+    const auto is_log = [](const auto& file) { return file.first.starts_with("replica-log-"); };
+    while (std::ranges::count_if(all.disks[0].disk, is_log) < 2) {
+        REQUIRE(orders < 1000);
         order(all[0], ++orders);
         step();
     }

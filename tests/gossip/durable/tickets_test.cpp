@@ -92,7 +92,6 @@ TEST_CASE("an update is seen at once, and acknowledged here once the disk has it
 
     replica again(identity_of("anna", 2, store));
     CHECK(again.state() == anna.state());
-    CHECK(again.self() == anna.self());
 }
 
 TEST_CASE("an update of one field, one of the state, and one that changes nothing") {
@@ -224,7 +223,7 @@ TEST_CASE("a log whose updates have moved to a new id is never read again (rule 
     all.run(3s);
     all.stores[0].disk = backup;
     all.net.partition({{0}});
-    all.net.restart(0, replica(identity_of("anna", 2, all.stores[0])));
+    all.net.restart(0, replica(identity_of("anna", 2, all.stores[0], 1))); // awaits no peer
     for (const char* each : {"moved", "moved too"}) add(all.net.engine(0), each);
     all.run(100ms);
     auto before = all.stores[0].disk;

@@ -258,6 +258,8 @@ TEST_CASE("a watch follows a replica that renames its updates after a disk rollb
     order(shops[0], 2);
     shops.run(2s);
     shops.disks[0] = backup;
+    shops.disks[0].lose("replica-members");
+    shops.seeds = {}; // so it awaits no peer
     shops.restart(0);
     const auto former = shops[0].self();
     model<decltype(shop_state::names)> names;

@@ -29,7 +29,6 @@ struct droppable_rules {
     static inline bool tells_what_is_stored = true;
     static inline bool asks_first = true;
     static inline bool heeds_news = true;
-    static inline bool renames = true;
     static inline std::uint64_t least_log = 300;
 };
 
@@ -67,7 +66,8 @@ struct sayings {
 enum class disk_trouble {
     seen, // all that a replica notices at its start: copies, files missing; and crashes, full disks
     hidden, // also a disk set back whole, while the others have all and stay
-    any     // the same at any time, and copies that look like the files themselves
+    sudden, // no damage, but disks set back at any time, whoever is down or cut off
+    any     // all of that, and copies that look like the files themselves
 };
 
 // Three replicas and their disks under random crashes and faults, and what must hold at the end.
@@ -82,6 +82,10 @@ public:
         bool operator==(const state&) const = default;
     };
     using replica = joinery::gossip::replica<state, droppable_rules>;
+
+    // Without it, members start from an identity that has neither entropy nor the time.
+    // Such a run cannot be repeated.
+    static inline bool repeats = true;
 
     replica_world(std::uint64_t seed, disk_trouble trouble, bool births = true,
                   bool invents_logs = false)
@@ -127,9 +131,10 @@ private:
         simulated_store::files backup;
         std::vector<std::pair<joinery::gossip::ticket, std::uint32_t>> waiting;
         std::vector<std::pair<joinery::gossip::ticket, std::uint32_t>> unconfirmed; // at level_
-        std::set<std::uint32_t> owed; // acknowledged, and on the disk
-        bool faulty = false;          // its disk is not what it left there
-        bool damaged = false;         // and it can see that when it starts
+        std::set<std::uint32_t> owed;               // acknowledged, and on the disk
+        bool faulty = false;                        // its disk is not what it left there
+        bool damaged = false;                       // and it can see that when it starts
+        std::set<joinery::crdt::replica_id> barred; // that this run must not write under
     };
 
     static joinery::testing::faults usual(std::uint64_t seed) {
@@ -150,17 +155,25 @@ private:
         for (std::size_t other = 0; other < nodes_.size(); ++other)
             if (other != i) who.seeds.push_back(name_of(other));
         who.expect = nodes_.size();
-        for (auto& each : who.entropy) each = static_cast<std::byte>(chance_.next());
-        who.started_ms = 1'700'000'000'000 + now_ms();
+        if (repeats) {
+            for (auto& each : who.entropy) each = static_cast<std::byte>(chance_.next());
+            who.started_ms = 1'700'000'000'000 + now_ms();
+        }
         who.stored = nodes_[i].disk.records();
         auto settings = joinery::gossip::config_of(who);
         settings.interval = ms(20);
         ++counts["starts"];
         replica made(who, settings);
-        const bool used = !ids_.insert(made.self()).second;
-        if (std::exchange(nodes_[i].damaged, false) && used && trouble_ != disk_trouble::any)
-            fail("it keeps its id, and cannot know its newest state");
+        nodes_[i].barred.clear();
+        if (std::exchange(nodes_[i].damaged, false) && trouble_ != disk_trouble::any)
+            nodes_[i].barred = ids_;
+        check_id(i, made);
         return made;
+    }
+    void check_id(std::size_t i, const replica& of) {
+        if (nodes_[i].barred.contains(of.self()))
+            fail("it keeps its id, and cannot know its newest state");
+        ids_.insert(of.self());
     }
     std::uint64_t now_ms() const {
         return static_cast<std::uint64_t>(net_.now().time_since_epoch() / ms(1));
@@ -178,6 +191,7 @@ private:
         node& at = nodes_[i];
         at.disk.clock_ns = now_ms() * 1'000'000;
         replica& of = net_.engine(i);
+        check_id(i, of);
         at.disk.sync(of, chance_, all ? 1000 : chance_.below(3));
         std::erase_if(at.waiting, [&](const auto& each) {
             if (!of.acknowledged(each.first, joinery::gossip::by::here)) return false;
@@ -201,6 +215,8 @@ private:
                 ++counts["conflicts"];
                 if (trouble_ != disk_trouble::any) fail("a dot has two payloads");
             }
+            if (event->kind == kind::writes_in_doubt && trouble_ != disk_trouble::any)
+                fail("writes are in doubt");
             if (event->kind == kind::store_full) ++counts["full disks"];
         }
     }
@@ -235,22 +251,28 @@ private:
     }
     void restart(std::size_t i) { net_.restart(i, start(i)); }
 
-    // Its disk has changed behind its back: what is not there any more is not owed.
+    // Its disk has changed behind its back. Another disk that has what it lost owes that instead.
     void changed(std::size_t i) {
-        node& at = nodes_[i];
-        at.faulty = true;
-        const joinery::gossip::detail::recovery<state> found(name_of(i), at.disk.records(), {});
-        const state& left = found.content.state;
-        std::erase_if(at.owed,
-                      [&](std::uint32_t e) { return !has(left, e) || !left.added.contains(e); });
+        nodes_[i].faulty = true;
+        std::vector<state> stored;
+        for (std::size_t each = 0; each < nodes_.size(); ++each)
+            stored.push_back(read_disk(each).content.state);
+        for (const std::uint32_t e : std::exchange(nodes_[i].owed, {}))
+            for (std::size_t step = 0; step < nodes_.size(); ++step) {
+                const std::size_t holder = (i + step) % nodes_.size();
+                if (!has(stored[holder], e) || !stored[holder].added.contains(e)) continue;
+                nodes_[holder].owed.insert(e);
+                if (holder != i) ++counts["writes left on a peer's disk"];
+                break;
+            }
+    }
+    joinery::gossip::detail::recovery<state> read_disk(std::size_t i) const {
+        return {name_of(i), nodes_[i].disk.records(), {}};
     }
     std::size_t disks_with(std::uint32_t e) const {
         std::size_t count = 0;
-        for (std::size_t i = 0; i < nodes_.size(); ++i) {
-            const joinery::gossip::detail::recovery<state> found(name_of(i),
-                                                                 nodes_[i].disk.records(), {});
-            count += has(found.content.state, e) ? 1U : 0U;
-        }
+        for (std::size_t i = 0; i < nodes_.size(); ++i)
+            count += has(read_disk(i).content.state, e) ? 1U : 0U;
         return count;
     }
     static bool has(const state& of, std::uint32_t e) {
@@ -262,7 +284,7 @@ private:
         node& at = nodes_[i];
         const auto what = chance_.below(100);
         if (!net_.running(i)) {
-            if (what < 25 && !level_) damage(i);
+            if (what < 25 && !level_ && trouble_ != disk_trouble::sudden) damage(i);
             if (what > 15) restart(i);
         } else if (what < 40) {
             for (auto n = 1 + chance_.below(3); n > 0; --n) write(i);
@@ -282,6 +304,8 @@ private:
             net_.heal();
         } else if (what < 90 && trouble_ != disk_trouble::seen) {
             set_back(i);
+        } else if (what >= 90 && trouble_ == disk_trouble::sudden) {
+            set_back_past_a_peer(i);
         } else if (what >= 94 && !level_) {
             restore_elsewhere(i);
         }
@@ -331,16 +355,41 @@ private:
         if (at.backup.empty()) return;
         const bool fair = trouble_ == disk_trouble::hidden;
         if (fair && !agree()) return;
-        stop(i);
+        if (net_.running(i)) stop(i);
         at.disk.disk = at.backup;
         at.faulty = true;
         if (!fair) changed(i);
         restart(i);
+        if (fair) bar_outdated_id(i);
         ++counts["disks set back"];
         for (auto n = chance_.below(4); n > 0; --n) write(i);
         if (chance_.chance(1, 2)) sync(i);
         while (chance_.chance(1, 2)) restart_cut_off(i);
         if (fair && !agree()) fail("a replica may never tell again");
+    }
+    // Precondition: the next member has all.
+    void bar_outdated_id(std::size_t i) {
+        const auto own = read_disk(i), other = read_disk((i + 1) % nodes_.size());
+        if (other.content.number_of(own.id) > own.content.number_of(own.id))
+            nodes_[i].barred.insert(own.id);
+    }
+    // The only peer that has the lost writes is down, while the other one answers.
+    void set_back_past_a_peer(std::size_t i) {
+        const std::size_t holder = (i + 1) % nodes_.size(), other = (i + 2) % nodes_.size();
+        if (nodes_[i].disk.disk.empty()) return;
+        nodes_[i].backup = nodes_[i].disk.disk;
+        if (!net_.running(holder)) restart(holder);
+        net_.heal();
+        net_.partition({{other}});
+        write(i);
+        pass(ms(400), true);
+        stop(holder);
+        stop(i);
+        net_.heal();
+        if (!net_.running(other)) restart(other);
+        set_back(i);
+        pass(ms(400), true);
+        write(i);
     }
     void restart_cut_off(std::size_t i) {
         net_.partition({{i}});

@@ -145,28 +145,6 @@ public:
         next_->base = next_->end();
         copy.end_pieces(entries_);
     }
-    /// All of that in one step: write(add) calls add(log_entry, body) for entries that have the
-    /// whole state and a start. Precondition: may_begin_pieces().
-    template <class Write>
-    void add_all_pieces(Write write) {
-        log_file filled = *next_;
-        copy.begin_pieces();
-        write([&](log_entry what, std::span<const std::byte> body) {
-            filled.add(what, body, entries_);
-            if (what == log_entry::update) copy.add_piece(body);
-        });
-        copy.end_pieces(entries_);
-        filled.base = filled.end();
-        pieces_ = piecework{filled.base, filled.base};
-        next_ = std::move(filled);
-    }
-    /// Whether a snapshot is under way or is to be repeated, so that it may take in later changes.
-    bool reads_state() const { return wanted_ || too_early_; }
-    /// As save(), but gives up the pieces so far.
-    void save_anew(std::uint64_t number) {
-        if (pieces_) drop_next();
-        save(number);
-    }
 
     /// Whether snapshot() is to be called with the state, or with none if log() has a base.
     bool wants_snapshot() const {

@@ -77,7 +77,7 @@ inline void add_numbers_named(std::span<const std::byte> bytes, const crdt::vers
     }
 }
 
-/// Under which id the marks of `writer` stand among the numbers; see withheld_runs.
+/// Under which id the marks of `writer` stand among the numbers; see lone_start.
 inline crdt::replica_id mark_id(crdt::replica_id writer) {
     return crdt::replica_id::of("(withheld)", writer.value);
 }

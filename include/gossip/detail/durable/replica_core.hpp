@@ -34,6 +34,8 @@ public:
     virtual ~replica_core() = default;
 
     virtual crdt::replica_id self() const = 0;
+    /// The id that the disk names, also while self() is a temporary one.
+    virtual crdt::replica_id stored_id() const = 0;
     virtual ticket latest() const = 0;
     virtual engine_core& engine() = 0;
     virtual const engine_core& engine() const = 0;
@@ -47,23 +49,22 @@ public:
     /// What a delta has to carry among its numbers.
     struct update_numbers {
         std::uint64_t own;
-        crdt::dot mark; ///< see withheld_runs; none if its counter is 0
+        crdt::dot mark; ///< see lone_start; none if its counter is 0
     };
     /// `writer` is self(), or comes from draw_id() and replaces it.
-    virtual update_numbers begin_update(crdt::replica_id writer) = 0;
+    virtual update_numbers begin_update(const replica_port&, crdt::replica_id writer) = 0;
     struct numbered_update {
         bytes_view delta;
         std::uint64_t number;  ///< 0 if the delta does not name its writer
         std::size_t oversized; ///< the size of a part that cannot be sent; 0 without one
     };
-    /// Logs the update, and calls either spread() or, during the startup query, withhold(). Throws
-    /// value_too_large for an oversized one, unless this replica is a majority by itself.
+    /// Logs the update, and calls either spread() or, during a lone_start, withhold(). Throws
+    /// value_too_large for an oversized one.
     virtual ticket commit_update(replica_port&, const numbered_update&, function_ref<void()> spread,
                                  function_ref<void()> withhold) = 0;
     /// Merges the state as it was before the open update; false if that cannot be had. O(n).
     virtual bool replay(replica_port&, stored_port& into) noexcept = 0;
     virtual void set_record_reader(record_reader) = 0;
-    virtual bool is_own_majority() const = 0;
     /// Memory has run out during an update. If the state has changed, a snapshot follows.
     virtual void abandon_update(bool has_changed) = 0;
     virtual bool acknowledged(ticket of, by whom) = 0;

@@ -5,12 +5,13 @@
 #include "../engine_core.ipp"
 #include "../readiness/catch_up.hpp"
 #include "handover.hpp"
+#include "id_claim.hpp"
+#include "lone_start.hpp"
 #include "promises.hpp"
 #include "quorums.hpp"
 #include "recovery.hpp"
 #include "replica_core.hpp"
 #include "replica_writer.hpp"
-#include "startup_query.hpp"
 
 #include <algorithm>
 #include <cstddef>
@@ -43,24 +44,25 @@ public:
         engine_.parts.listens = true;
         state.start(engine_, seed_of(who));
         const auto records = std::make_shared<const std::vector<stored_record>>(who.stored);
+        was_caught_up_ = caught_up();
         if (found.doubt.empty()) {
             writer_.id = found.id;
             writer_.number = state.numbers().get(found.id);
-            const bool awaits_peers = !caught_up() || quorums_.members.size() != 0;
-            if (its.asks_first) query_.begin(with(state), records, who.expect, awaits_peers);
+            const bool awaits_peers = !was_caught_up_ || quorums_.members.size() != 0;
+            if (its.asks_first && awaits_peers) claim_.begin(with(state), who.expect);
+            if (its.asks_first && !awaits_peers) lone_.begin(with(state), records, who.expect);
             if (writer_.log.needs_renewal())
                 writer_.renew_log();
             else
-                query_.log_start(writer_);
+                writer_.log_id();
         } else {
             writer_.id = new_id(state.root().lo);
             writer_.renew_log();
             if (found.found) peers().tell(event_kind::new_incarnation).names = {found.doubt};
             if (who.hand_on_ids) writer_.home_id = std::exchange(writer_.id, new_id(0));
         }
-        if (who.expect != 1 && !engine_.settings().check_updates) // or no update needs replay()
+        if (!engine_.settings().check_updates) // or no update needs replay()
             writer_.log.copy.begin(records, writer_.log.entries());
-        was_caught_up_ = caught_up();
         if (who.hand_on_ids) handover_.emplace(peers(), draw(), writer_.home_id && !was_caught_up_);
         for (const std::string& each : found.damaged_logs)
             peers().tell(event_kind::store_damaged).names = {each};
@@ -68,35 +70,35 @@ public:
     }
 
     crdt::replica_id self() const override { return writer_.id; }
+    crdt::replica_id stored_id() const override { return writer_.on_disk().id; }
     ticket latest() const override { return latest_; }
     engine_core& engine() override { return engine_; }
     const engine_core& engine() const override { return engine_; }
     std::uint64_t draw() override { return writer_.chance.next(); }
 
     crdt::replica_id draw_id() override { return new_id(peers().stats.bytes_in); }
-    update_numbers begin_update(crdt::replica_id id) override {
+    update_numbers begin_update(const replica_port& state, crdt::replica_id id) override {
         if (id != writer_.id) take_up_id(id, 0, "others claim all numbers of the former id");
-        return {writer_.number + 1, query_.mark()};
+        return {writer_.number + 1, lone_.mark(state)};
     }
     ticket commit_update(replica_port& state, const numbered_update& made,
                          function_ref<void()> spread, function_ref<void()> withhold) override {
         writer_.number = (std::max)(writer_.number, made.number);
-        query_.prepare_log(writer_);
         writer_.log.add(log_entry::update, made.delta);
         writer_.hold_back(peers());
         engine_.count_update(false);
         latest_ = {writer_.log.entries(), made.oversized == 0 ? engine_.next_sequence() : no_item};
-        if (query_.is_answered()) {
+        if (lone_.withholds()) {
+            withhold();
+        } else {
             // Repair brings the other parts of an oversized update, so no later one waits for it.
             if (made.oversized == 0) spread();
             engine_.changed(state);
-        } else {
-            withhold();
         }
         if (made.oversized != 0) {
             peers().too_large(made.oversized);
             peers().report(incident::unsent_change);
-            if (!is_own_majority()) throw value_too_large(made.oversized);
+            throw value_too_large(made.oversized);
         }
         return latest_;
     }
@@ -111,12 +113,8 @@ public:
         if (reader && writer_.log.snapshot_name == journal::usual_name)
             writer_.log.copy.set_reader(std::move(reader));
     }
-    bool is_own_majority() const override { return quorums_.others_for_majority() == 0; }
     void abandon_update(bool has_changed) override {
-        if (has_changed) {
-            writer_.log.lose();
-            query_.end_keeping_apart(); // only the state has that change
-        }
+        if (has_changed) writer_.log.lose();
         writer_.hold_back(peers());
     }
     bool acknowledged(ticket of, by whom) override {
@@ -126,7 +124,7 @@ public:
         if (of.update > writer_.log.stored()) return false;
         if (whom == by::here) return true;
         if (whom != by::another && !knows_cluster_size()) return false;
-        if (whom != by::another && is_own_majority()) return true;
+        if (whom != by::another && quorums_.others_for_majority() == 0) return true;
         if (of.item == no_item) return false;
         if (whom == by::another) return quorums_.another.reached(of.update, of.item);
         return (whom == by::majority ? quorums_.majority : quorums_.disks)
@@ -148,7 +146,7 @@ public:
     time_point next_deadline(const replica_port& state) const noexcept override {
         const auto& clock = engine_.parts.peers.members.self.clock;
         time_point own = writer_.received.next_deadline(state, writer_.log);
-        if (quorums_.is_due() && query_.is_answered()) own = clock.now();
+        if (quorums_.is_due() && !lone_.withholds()) own = clock.now();
         if (handover_) own = (std::min)(own, handover_->next_deadline(writer_.log));
         return (std::min)(engine_.next_deadline(), clock.outside((std::max)(own, clock.now())));
     }
@@ -158,7 +156,6 @@ public:
         return handover_ ? handover_->poll_outgoing(with(state), buffer) : std::nullopt;
     }
     std::optional<store_request> poll_store(replica_port& state) override {
-        query_.write_snapshot(with(state));
         // A piece can hold half of a received delta, so all of that is logged before it.
         if (writer_.snapshots.is_piece_due(writer_.log, writer_.received.pending()) ||
             (writer_.log.may_begin_pieces() && writer_.snapshots.is_large(writer_.log)))
@@ -168,8 +165,7 @@ public:
     void stored(replica_port& state, std::uint64_t write, std::uint64_t born) override {
         writer_.log.done(write, born);
         // An empty log would look like one that has lost its entries.
-        if (!writer_.log.saves() && std::exchange(is_last_snapshot_, false))
-            query_.log_start(writer_);
+        if (!writer_.log.saves() && std::exchange(is_last_snapshot_, false)) writer_.log_id();
         writer_.release(peers());
         attend(state);
         if (std::exchange(full_, false)) peers().tell(event_kind::store_ready);
@@ -193,7 +189,7 @@ public:
         if (handover_) handover_->leave();
         if (writer_.snapshots.is_large(writer_.log))
             with(state).log_received();
-        else if (!writer_.log.saves() && !query_.keeps_apart())
+        else if (!writer_.log.saves())
             writer_.log.save(draw());
         is_last_snapshot_ = writer_.log.saves();
     }
@@ -213,6 +209,7 @@ public:
     }
 
     bool caught_up() const override {
+        if (!was_caught_up_ && claim_.is_awaited()) return false;
         return catch_up_.is_done(engine_.parts) && !(handover_ && handover_->seeks());
     }
     replica_statistics statistics(const replica_port& state) const override {
@@ -263,29 +260,32 @@ private:
         auto& parts = engine_.parts;
         try {
             for (const auto& said : std::exchange(parts.words, {})) {
-                const std::uint64_t missed = query_.hear(with(state), said, quorums_.members);
-                if (writer_.rules.heeds_news && missed != 0) begin_new_life(state, missed);
+                claim_.hear(with(state), said, quorums_.members);
+                lone_.hear(with(state), said, quorums_.members);
                 const member* from = peers().find(said.from);
                 if (from == nullptr || from->known.name == name()) continue;
                 quorums_.hear(said, from->known.name);
             }
+            claim_.check_state(with(state));
             // If peers have updates of this id that the log lacks, switch to a new id. Log the
             // switch before those updates, or a restart would continue under the old id.
             const std::uint64_t known = state.numbers().get(writer_.id);
-            if (writer_.rules.heeds_news && query_.is_answered() && known > writer_.number)
+            if (writer_.rules.heeds_news && !lone_.withholds() && known > writer_.number)
                 begin_new_life(state, known);
             const bool is_turn = ticks && peers().now() >= next_turn_;
-            if (is_turn) take_turn(state);
+            if (is_turn) take_turn();
             const bool has_met = roster_seen_ != peers().roster().changes();
-            if (has_met) query_.ask_overdue(peers());
             if (is_turn || has_met) follow_members(state);
             catch_up_.attend(parts, state, is_turn);
-            if (parts.behind == 0) finish_joining(state);
+            if (parts.behind == 0) {
+                finish_joining(state);
+                claim_.resume_if_confirmed(with(state), quorums_.members);
+            }
             if (handover_) handover_->attend(with(state), ticks);
             if (caught_up() && !std::exchange(was_caught_up_, true))
                 peers().tell(event_kind::caught_up);
             quorums_.settle(peers(), is_turn);
-            if (query_.is_answered()) // withheld updates are no items yet
+            if (!lone_.withholds()) // withheld updates are no items yet
                 quorums_.ask(parts, state, writer_.id, writer_.log.entries(), writer_.chance,
                              is_turn);
             for (const auto& each : std::exchange(parts.requests, {})) promises_.add(each);
@@ -314,8 +314,7 @@ private:
     void take_up_id(crdt::replica_id id, std::uint64_t known, std::string why) {
         writer_.id = id;
         writer_.number = 0;
-        query_.end_keeping_apart();
-        query_.log_start(writer_);
+        writer_.log_id();
         writer_.hold_back(peers());
         peers().note_new_id(std::move(why), known);
     }
@@ -324,7 +323,7 @@ private:
         roster_seen_ = peers().roster().changes();
         if (!quorums_.follows_members()) return;
         crdt::version_vector gone = electorate::goodbyes(peers().roster(), state.numbers());
-        if (query_.is_answered() && gone != crdt::version_vector{}) {
+        if (!lone_.withholds() && gone != crdt::version_vector{}) {
             state.merge_numbers(std::move(gone));
             peers().report(incident::unsent_change);
         }
@@ -334,19 +333,21 @@ private:
             writer_.log.put_aside(electorate::record_name, quorums_.members.encoded());
     }
 
-    void take_turn(replica_port& state) {
+    void take_turn() {
         next_turn_ = peers().now() + peers().settings.interval;
         ++turns_;
         writer_.log.tick();
         if (writer_.log.needs_renewal()) writer_.renew_log();
-        query_.ask(with(state), quorums_.members);
+        claim_.ask(peers(), quorums_.members, engine_.parts.behind == 0);
+        lone_.ask(peers());
         if (writer_.log.is_save_due(writer_.snapshots.log_limit(writer_.log)))
             writer_.log.save(draw());
     }
 
     replica_writer<Void> writer_;
     engine_core_impl<Void> engine_;
-    startup_query<Void> query_;
+    id_claim<Void> claim_; ///< after a restart, either this begins or the next
+    lone_start<Void> lone_;
     std::optional<handover<Void>> handover_; ///< with identity::hand_on_ids
 
     ticket latest_;

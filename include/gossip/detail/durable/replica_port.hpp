@@ -18,19 +18,13 @@ namespace joinery::gossip::detail {
 class replica_port : public state_port {
 public:
     // A start
-    /// Where recovery puts what it reads. The next four calls take it from there.
+    /// Where recovery puts what it reads. The next two calls take it from there.
     virtual stored_port& stored() = 0;
     /// Makes that the state. `seed` is the engine's.
     virtual void start(engine_core& engine, std::uint64_t seed) = 0;
     /// Makes that the state, joined with the withheld updates as the work of another id.
     virtual void rename_withheld(crdt::replica_id from, crdt::replica_id to) = 0;
-    /// Adds that to the withheld updates.
-    virtual void withhold_stored() = 0;
-    /// Returns that, encoded.
-    virtual std::vector<std::byte> take_stored() = 0;
-    /// The join of the withheld updates, encoded; empty without any.
-    virtual std::vector<std::byte> withheld() const = 0;
-    /// Hands the engine the updates that have waited for the first answer after the start.
+    /// Hands the engine the updates that a lone_start has withheld.
     virtual void spread_withheld() = 0;
 
     virtual bool has_presence_field() const = 0;

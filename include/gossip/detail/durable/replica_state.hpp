@@ -19,8 +19,8 @@ namespace joinery::gossip::detail {
 
 /// The state of a replica: all that needs its type.
 ///
-/// State      that of an engine; the stored fields that this program does not know; until the first
-///            answer after a start, what was written since.
+/// State      that of an engine; the stored fields that this program does not know; the
+///            updates that a lone_start withholds.
 template <class State>
 class replica_state final : public typed_state<numbered<State>, replica_port> {
     using content = numbered<State>;
@@ -33,8 +33,10 @@ public:
     void withhold(const content& delta) { crdt::merge(withheld_, delta); }
     /// `bytes` is its encoded size. Its item gets the numbers that it needs when it is closed.
     void spread_update(content& delta, std::size_t bytes) {
-        if (delta.numbers.size() != 0) bytes -= (std::min)(bytes, shared_bytes);
-        if (delta.numbers.size() == 1) delta.numbers = {}; // a second may be the mark of this run
+        if (delta.numbers.size() != 0) {
+            bytes -= (std::min)(bytes, shared_bytes);
+            delta.numbers = {};
+        }
         this->unsent_.add(this->local, delta, bytes);
     }
     /// The size of an irreducible part above `most` bytes; 0 if there is none.
@@ -85,14 +87,6 @@ public:
         withheld_ = crdt::renamed(withheld_, all, from, to);
         crdt::merge(all, withheld_);
         this->local.assign(std::move(all));
-    }
-    void withhold_stored() override { withhold(std::exchange(stored_.content, {})); }
-    std::vector<std::byte> take_stored() override {
-        return wire::encode_nested(std::exchange(stored_.content, {}));
-    }
-    std::vector<std::byte> withheld() const override {
-        return crdt::is_bottom(withheld_) ? std::vector<std::byte>()
-                                          : wire::encode_nested(withheld_);
     }
     void spread_withheld() override { // with its numbers, which have the run's mark
         if (crdt::is_bottom(withheld_)) return;

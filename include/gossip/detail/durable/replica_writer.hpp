@@ -14,6 +14,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <utility>
 
 namespace joinery::gossip::detail {
@@ -37,8 +38,9 @@ struct replica_writer {
     std::uint64_t run;
 
     crdt::replica_id id;
-    std::uint64_t number = 0;                ///< of its updates under this id
-    std::optional<crdt::replica_id> home_id; ///< what the disk names while `id` can be handed on
+    std::uint64_t number = 0;                   ///< of its updates under this id
+    std::optional<crdt::replica_id> home_id;    ///< what the disk names while `id` can be handed on
+    std::optional<crdt::replica_id> claimed_id; ///< what it names during an id_claim
 
     journal log;
     snapshot_writer<Void> snapshots;
@@ -51,7 +53,8 @@ struct replica_writer {
         return crdt::replica_id::of(peers.settings.name,
                                     wire::mix(wire::mix(chance.next(), happened), told));
     }
-    log_start on_disk() const { return {home_id.value_or(id), run}; }
+    log_start on_disk() const { return {claimed_id.value_or(home_id.value_or(id)), run}; }
+    void log_id() { log.add(log_entry::start, on_disk().encoded()); }
     void renew_log() { log.renew(chance.next()); }
 
     /// What is sent from now on waits for the entries so far. Received ones are no reason for that.
@@ -74,6 +77,11 @@ struct replica_turn {
 
     /// Logs all that others have added to the state.
     void log_received() const { writer.received.flush(state, writer.log, peers.now()); }
+    void report_rollback(std::uint64_t known, std::uint64_t on_disk) const {
+        peers.tell(event_kind::new_incarnation, known).names = {
+            "others know " + std::to_string(known) + " updates, the disk had " +
+            std::to_string(on_disk)};
+    }
 };
 
 } // namespace joinery::gossip::detail

@@ -10,7 +10,6 @@ struct safety_rules {
     bool tells_what_is_stored;
     bool asks_first;
     bool heeds_news;
-    bool renames;
     std::uint64_t least_log;
 };
 

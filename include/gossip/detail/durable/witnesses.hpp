@@ -17,19 +17,21 @@ namespace joinery::gossip::detail {
 /// What a member knows of a replica id.
 struct testimony {
     std::uint64_t number = 0; ///< of its updates
-    std::uint64_t mark = 0;   ///< the greatest; see withheld_runs
+    std::uint64_t mark = 0;   ///< the greatest; see lone_start
 };
 
 /// Asks each member what it knows of a replica id.
 ///
-/// State      who has answered; the first number of each member that is asked for its mark.
+/// State      who has answered; the first number of each member that is asked for its mark; how
+///            long it has waited.
 /// Invariant  the mark is asked for after the number has come, so it is never the older of the two.
 /// Cost       O(members log members) a call.
 template <class = void> // so that only a program with a replica compiles it
 class witnesses {
 public:
-    /// Up to the number `sent`, the mark does not matter. `expected` is identity::expect.
-    witnesses(crdt::replica_id id, std::uint64_t sent, std::uint64_t nonce, std::size_t expected)
+    /// `expected` is identity::expect. A member that knows more than `sent` is asked for its mark.
+    witnesses(crdt::replica_id id, std::uint64_t nonce, std::size_t expected,
+              std::uint64_t sent = ~std::uint64_t{0})
         : id_(id), sent_(sent), nonce_(nonce), expected_(expected) {}
 
     bool has_any() const { return !heard_.empty(); }
@@ -47,6 +49,12 @@ public:
             if (!heard_.contains(each)) return false;
         return true;
     }
+
+    void count_interval(const roster& all) {
+        is_overdue_ = ++waited_ >= (has_all_live(all) ? patience : 2 * patience);
+    }
+    /// Whether the missing answers will hardly come soon.
+    bool is_overdue() const { return is_overdue_; }
 
     /// Asks the live members that have not answered; with `again` the others too.
     void ask(peer_table& peers, bool again) const {
@@ -78,6 +86,7 @@ public:
 
 private:
     static constexpr std::size_t asked_at_once = 128;
+    static constexpr std::uint64_t patience = 5; ///< intervals; twice as many for a live member
 
     std::uint64_t mark_nonce() const { return nonce_ ^ 2U; }
     void ask_one(peer_table& peers, const member& to) const {
@@ -93,6 +102,8 @@ private:
     std::size_t expected_;
     std::set<std::string> heard_;
     containers::tree_map<member_id, std::uint64_t> numbers_;
+    std::uint64_t waited_ = 0; ///< intervals
+    bool is_overdue_ = false;
 };
 
 } // namespace joinery::gossip::detail
