@@ -2,8 +2,8 @@
 #pragma once
 
 #include "../wire/mac.hpp"
-#include "../wire/random_seed.hpp"
 #include "config.hpp"
+#include "detail/entropy.hpp"
 #include "storage.hpp"
 
 #include <array>
@@ -41,6 +41,7 @@ struct identity {
     bool hand_on_ids = false;
     std::string accepted_cluster = {}; ///< see config
     bool compression = false;          ///< see config
+    bool trusts_transport = false;     ///< see config
     /// Only a host sets this, to override config::spanning_tree.
     std::shared_ptr<const detail::host_overrides> overrides = {};
 
@@ -52,8 +53,7 @@ struct identity {
     }
 };
 
-/// An engine's configuration for this process. It takes values of up to 16 MiB; all else is as it
-/// is by default.
+/// An engine's configuration for this process.
 inline config config_of(const identity& who) {
     config made;
     made.name = who.name;
@@ -66,10 +66,10 @@ inline config config_of(const identity& who) {
     made.accepted_secrets = who.accepted_secrets;
     made.zone = who.zone;
     made.compression = who.compression;
+    made.trusts_transport = who.trusts_transport;
     made.entropy = who.entropy;
     made.code = who.code;
     made.max_datagram -= who.overhead;
-    made.max_blob = std::size_t{16} << 20U;
     return made;
 }
 
@@ -78,12 +78,9 @@ namespace detail {
 /// Returns f(who). If `who` has no entropy, f gets a copy with entropy from the system.
 template <class F>
 auto with_entropy(const identity& who, F f) {
-    if (who.entropy != decltype(who.entropy){}) return f(who);
+    if (who.entropy != entropy_bytes{}) return f(who);
     identity drawn = who;
-    for (std::size_t at = 0; at < drawn.entropy.size(); at += sizeof(std::uint64_t)) {
-        const std::uint64_t bits = wire::random_seed();
-        std::memcpy(&drawn.entropy[at], &bits, sizeof bits);
-    }
+    draw_if_missing(drawn.entropy);
     return f(drawn);
 }
 /// The same for f(who, settings). Settings without entropy get what is drawn, too.

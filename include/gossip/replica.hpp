@@ -70,6 +70,7 @@ template <class State, class Rules = replica_rules>
 class replica {
     static_assert(crdt::replicated<crdt::checked_lattice<State>>);
     using shared = detail::numbered<State>;
+    static constexpr bool has_expiring_field = detail::expiring_field_count<State>() != 0;
 
 public:
     /// Takes over what `who.stored` has; `settings` are config_of(who), changed as one likes.
@@ -176,6 +177,7 @@ public:
     void tick(time_point now) noexcept {
         core_->tick(state_, now);
         presence().maintain(*this, core_->engine());
+        if constexpr (has_expiring_field) maintain_expiry();
     }
     time_point next_deadline() const noexcept { return core_->next_deadline(state_); }
     std::optional<outgoing> poll_outgoing(std::span<std::byte> buffer) {
@@ -252,9 +254,13 @@ public:
     wire::digest root() const { return state_.root(); }
     wire::digest context_digest() const { return state_.local.context_digest(); }
     crdt::clock_stamp next_stamp(std::uint64_t wall_ms) {
-        return crdt::clock_stamp{core_->engine().next_stamp(wall_ms), core_->engine().latest_ms()};
+        return state_.next_stamp(core_->engine(), wall_ms);
     }
-    void observe_wall(std::uint64_t ms) { core_->engine().observe_wall(state_, ms); }
+    /// See engine::observe_wall: it may update the state.
+    void observe_wall(std::uint64_t ms) {
+        core_->engine().observe_wall(state_, ms);
+        state_.expiry.maintain(*this, core_->engine());
+    }
 
 private:
     friend detail::watch_access;
@@ -273,6 +279,16 @@ private:
                 Rules::least_log};
     }
 
+    void maintain_expiry() noexcept {
+        state_.expiry.maintain(*this, core_->engine());
+        try {
+            state_.store_expiry_numbers(
+                [&](crdt::version_vector more) { core_->add_numbers(state_, std::move(more)); });
+        } catch (const std::bad_alloc&) {
+            return; // the next tick tries again
+        }
+    }
+
     /// f writes under `id`, which it may replace.
     ticket write(const crdt::replica_id& id, std::exception_ptr& thrown,
                  detail::function_ref<State(State&)> f) {
@@ -289,6 +305,7 @@ private:
             if (made.numbers.size() != 0) made.numbers = {};
             if (mark.counter != 0)
                 made.numbers = crdt::version_vector::of(mark.replica, mark.counter);
+            if constexpr (has_expiring_field) state_.add_expiry_numbers(made, inner);
             bytes = all.complete(made, id, own, std::move(buffer_));
             // In transit, a part may carry more numbers than it does here.
             const std::size_t most = inner.settings().max_blob;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // Has generated cases.
-// Replicas with an expiring_map, each of which calls expire once a second by its own clock.
+// Replicas with an expiring_map, each of which expires it once a second by its own clock.
 #include "../support/replica_store.hpp"
 #include "../support/seeds.hpp"
 
@@ -37,15 +37,15 @@ class cluster {
 public:
     static constexpr std::size_t size = 3;
 
-    explicit cluster(std::uint64_t seed, std::uint32_t loss = 0)
-        : net(seed, {loss, 0, 5ms, 15ms}), chance_(seed) {
+    explicit cluster(std::uint64_t seed, std::uint32_t loss = 0, bool calls_expire = true)
+        : net(seed, {loss, 0, 5ms, 15ms}), expires(calls_expire), chance_(seed) {
         for (std::size_t i = 0; i < size; ++i) net.add(name_of(i), start(i));
         pass(3s);
     }
 
     joinery::testing::network<replica> net;
     std::array<std::uint64_t, size> ahead_ms{0, 40, 80};
-    bool expires = true;
+    bool expires; // the program does
 
     const sessions& at(std::size_t i) { return net.engine(i).state().open; }
     std::uint64_t wall_ms(std::size_t i) const {
@@ -68,6 +68,19 @@ public:
         net.stop(i);
         disks_[i].crash(chance_);
     }
+    /// An hour passes while all are down.
+    void restart_all_later() {
+        for (std::size_t i = 0; i < size; ++i) {
+            if (net.running(i)) crash(i);
+            ahead_ms[i] += 3'600'000;
+            restart(i);
+        }
+    }
+    void put_at(std::uint64_t ms, std::uint32_t key) {
+        net.engine(0).update(&service::open,
+                             [&](auto& all, auto me) { return all.put(me, ms << 16U, key, key); });
+    }
+    void sync(std::size_t i) { disks_[i].sync(net.engine(i), chance_); }
     void restart(std::size_t i) { net.restart(i, start(i)); }
     void lose_disk(std::size_t i) { disks_[i] = {}; }
 
@@ -124,6 +137,43 @@ private:
 };
 
 } // namespace
+
+TEST_CASE("entries expire although the program never calls expire") {
+    cluster all(1, 0, false);
+    all.put(0, 1);
+    SUBCASE("while the members run") {
+        all.pass(39s);
+        CHECK(all.at(2).size() == 1);
+    }
+    SUBCASE("after a crash as soon as the write is stored") {
+        all.sync(0);
+        all.restart_all_later();
+    }
+    SUBCASE("on a member that has only received the write") {
+        all.pass(2s);
+        all.crash(0);
+        all.lose_disk(0);
+        all.restart_all_later();
+    }
+    all.pass(3s);
+    for (std::size_t i = 0; i < cluster::size; ++i) CHECK(all.at(i).empty());
+}
+
+TEST_CASE("a restart expires nothing on event times, or in a map that the program expires") {
+    cluster all(1, 0, false);
+    SUBCASE("event times") { all.put_at(all.wall_ms(0) - 86'400'000, 1); }
+    SUBCASE("the program has taken over") {
+        all.put(0, 1);
+        all.pass(2s);
+        all.expires = true;
+        all.pass(2s);
+        all.expires = false;
+    }
+    all.pass(2s);
+    all.restart_all_later();
+    all.pass(3s);
+    for (std::size_t i = 0; i < cluster::size; ++i) CHECK(all.at(i).size() == 1);
+}
 
 TEST_CASE("moving horizons rebuild no index and leave nothing to repair") {
     cluster all(1);

@@ -7,6 +7,7 @@
 #include "../datagram/layout.hpp"
 #include "../datagram/roster.hpp"
 #include "../own_bytes.hpp"
+#include "numbered.hpp"
 
 #include <algorithm>
 #include <cstddef>
@@ -19,10 +20,6 @@
 #include <vector>
 
 namespace joinery::gossip::detail {
-
-/// Numbers from here on count no updates: removals, and the goodbyes and marks that derive from the
-/// wall clock.
-inline constexpr std::uint64_t least_mark = std::uint64_t{1} << 48U;
 
 /// The others of whom a majority is needed where the size of the cluster is not given.
 ///

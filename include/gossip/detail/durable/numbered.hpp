@@ -23,6 +23,10 @@
 
 namespace joinery::gossip::detail {
 
+/// Numbers from here on count no updates: removals, expiring fields, and the goodbyes and marks
+/// that derive from the wall clock.
+inline constexpr std::uint64_t least_mark = std::uint64_t{1} << 48U;
+
 /// Counts a field that was appended at `last` to an encoded struct of fewer than 127, and moves it
 /// to its place by id.
 inline std::vector<std::byte> with_field_in_order(std::vector<std::byte> bytes, std::size_t last) {

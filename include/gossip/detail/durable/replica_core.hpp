@@ -67,6 +67,8 @@ public:
     virtual void set_record_reader(record_reader) = 0;
     /// Memory has run out during an update. If the state has changed, a snapshot follows.
     virtual void abandon_update(bool has_changed) = 0;
+    /// Merges numbers that count no updates. They are logged, and repair spreads them.
+    virtual void add_numbers(replica_port&, crdt::version_vector more) = 0;
     virtual bool acknowledged(ticket of, by whom) = 0;
 
     // The loop

@@ -117,6 +117,11 @@ public:
         if (has_changed) writer_.log.lose();
         writer_.hold_back(peers());
     }
+    void add_numbers(replica_port& state, crdt::version_vector more) override {
+        state.merge_numbers(std::move(more));
+        engine_.changed(state);
+        peers().report(incident::unsent_change);
+    }
     bool acknowledged(ticket of, by whom) override {
         if (of.update == 0) return true;
         if (whom != by::here)
@@ -201,9 +206,7 @@ public:
     bool remove(replica_port& state, const std::string& voter) override {
         const auto absent = absent_voters();
         if (std::find(absent.begin(), absent.end(), voter) == absent.end()) return false;
-        state.merge_numbers(electorate::removal(state.numbers(), voter));
-        engine_.changed(state);
-        peers().report(incident::unsent_change);
+        add_numbers(state, electorate::removal(state.numbers(), voter));
         follow_members(state);
         return true;
     }

@@ -4,6 +4,7 @@
 #include "../../../crdt/detail/shared/estate.hpp"
 #include "../presence/presence_fields.hpp"
 #include "../state/typed_state.hpp"
+#include "expiry_numbers.hpp"
 #include "numbered.hpp"
 #include "replica_image.hpp"
 #include "replica_port.hpp"
@@ -20,7 +21,7 @@ namespace joinery::gossip::detail {
 /// The state of a replica: all that needs its type.
 ///
 /// State      that of an engine; the stored fields that this program does not know; the
-///            updates that a lone_start withholds.
+///            updates that a lone_start withholds; which expiring fields its numbers have.
 template <class State>
 class replica_state final : public typed_state<numbered<State>, replica_port> {
     using content = numbered<State>;
@@ -33,10 +34,8 @@ public:
     void withhold(const content& delta) { crdt::merge(withheld_, delta); }
     /// `bytes` is its encoded size. Its item gets the numbers that it needs when it is closed.
     void spread_update(content& delta, std::size_t bytes) {
-        if (delta.numbers.size() != 0) {
-            bytes -= (std::min)(bytes, shared_bytes);
-            delta.numbers = {};
-        }
+        if (delta.numbers.size() != 0) bytes -= (std::min)(bytes, shared_bytes);
+        if (delta.numbers.size() == 1) delta.numbers = {}; // a second may be of an expiring field
         this->unsent_.add(this->local, delta, bytes);
     }
     /// The size of an irreducible part above `most` bytes; 0 if there is none.
@@ -49,6 +48,21 @@ public:
         });
         return found;
     }
+    /// The open update carries what it changes about expiry, so that no crash separates the two.
+    void add_expiry_numbers(content& delta, const engine_core& engine) {
+        this->expiry.note_stamps(this->local.state().state, engine);
+        this->expiry.note_update(delta.state);
+        delta.numbers.merge(expiring_.missing(numbers(), this->expiry.running_fields()));
+    }
+    /// Calls add(version_vector) if a field has started or stopped outside of an update.
+    template <class Add>
+    void store_expiry_numbers(Add add) {
+        auto running = this->expiry.running_fields();
+        if (auto more = expiring_.missing(numbers(), running); more.size() != 0)
+            add(std::move(more));
+        expiring_.note(std::move(running));
+    }
+
     estate_sums sum_estate(crdt::replica_id id) const override {
         return sums_of(crdt::estate(this->local.state(), id));
     }
@@ -80,7 +94,8 @@ public:
     void start(engine_core& engine, std::uint64_t seed) override {
         this->begin_feed(engine, seed);
         this->local.received.keeps = true;
-        this->begin_with(engine, std::exchange(stored_.content, {}));
+        const auto& running = expiring_.begin(stored_.content.numbers, this->expiry.all_fields());
+        this->begin_with(engine, std::exchange(stored_.content, {}), running);
     }
     void rename_withheld(crdt::replica_id from, crdt::replica_id to) override {
         content all = std::exchange(stored_.content, {});
@@ -138,6 +153,7 @@ private:
 
     stored_state<State> stored_;
     content withheld_{};
+    expiry_numbers expiring_;
 };
 
 } // namespace joinery::gossip::detail

@@ -51,8 +51,9 @@ public:
     bool knows_no_writer_of(const stored_replica& other) const {
         const auto& theirs = other.found_.content.numbers;
         std::uint64_t known = 0, unknown = 0;
-        theirs.for_each([&](crdt::replica_id writer, std::uint64_t) {
-            ++(found_.content.number_of(writer) != 0 ? known : unknown);
+        theirs.for_each([&](crdt::replica_id writer, std::uint64_t count) {
+            if (count < detail::least_mark)
+                ++(found_.content.number_of(writer) != 0 ? known : unknown);
         });
         return known == 0 && unknown != 0;
     }

@@ -53,6 +53,12 @@ public:
         std::ranges::sort(ids);
         return ids;
     }
+    /// The ids of all fields.
+    std::vector<std::uint64_t> all_fields() {
+        std::vector<std::uint64_t> ids;
+        for_each([&](const field& its, auto) { ids.push_back(its.id); });
+        return ids;
+    }
     /// The state was loaded, and these of its fields followed the wall clock when it was stored.
     void begin_with(const State& state, std::span<const std::uint64_t> running) {
         for_each([&](field& its, auto get) {
@@ -80,6 +86,12 @@ public:
             its.is_manual = true;
             its.is_running = false;
         });
+    }
+
+    /// Starts the fields that have got a stamp near the wall clock. maintain() does so too.
+    void note_stamps(const State& state, const engine_core& core) {
+        if (core.settings().auto_expire && core.wall_ms() != 0)
+            start_fields(state, core.wall_ms(), core.settings().max_ahead_ms);
     }
 
     /// After a tick or a new wall time: may update the `member`. If that fails, as for lack of

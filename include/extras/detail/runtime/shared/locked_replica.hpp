@@ -45,7 +45,9 @@ public:
         : life_(life),
           replica_(std::make_shared<replica>(who, settings)),
           may_undo_(settings.check_updates),
-          loop_writes_(who.expect == 0 || who.hand_on_ids || gossip::detail::has_presence<State>()),
+          loop_writes_(who.expect == 0 || who.hand_on_ids ||
+                       gossip::detail::has_presence<State>() ||
+                       gossip::detail::expiring_field_count<State>() != 0),
           hands_on_ids_(who.hand_on_ids),
           wake_(std::move(wake)),
           acks_(std::make_shared<acknowledgements>(
@@ -147,8 +149,8 @@ public:
     void tick(gossip::time_point now) override {
         const auto held = lock();
         is_woken_ = false;
-        replica_->observe_wall(wall_ms_);
         const auto writing = write_if(loop_writes_);
+        replica_->observe_wall(wall_ms_);
         replica_->tick(now);
     }
     gossip::time_point next_deadline() override {
@@ -268,7 +270,7 @@ private:
     std::shared_ptr<replica> replica_; ///< handles keep it, through acks_
     component_ref<replica> port_{*replica_};
     bool may_undo_;    ///< an update can write to the state after its function has returned
-    bool loop_writes_; ///< tick and stored can write to the state: goodbyes, ids, presence
+    bool loop_writes_; ///< tick and stored can write: goodbyes, ids, presence, expiry
     bool hands_on_ids_;
     std::function<void()> wake_;
     std::shared_ptr<acknowledgements> acks_;
