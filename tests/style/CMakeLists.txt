@@ -5,7 +5,7 @@ set(listed "${CMAKE_CURRENT_BINARY_DIR}/listed_headers.txt")
 list(JOIN headers "\n" lines)
 file(CONFIGURE OUTPUT "${listed}" CONTENT "${lines}\n")
 
-foreach(rules cases layers numbers paths readme security)
+foreach(rules cases layers numbers paths randomness readme security)
   add_test(NAME style.${rules} COMMAND "${CMAKE_COMMAND}" "-DSOURCE=${PROJECT_SOURCE_DIR}"
     "-DLISTED=${listed}" -P "${CMAKE_CURRENT_SOURCE_DIR}/${rules}.cmake")
   set_tests_properties(style.${rules} PROPERTIES LABELS style)
