@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../crdt/clock_stamp.hpp"
 #include "../gossip/replica.hpp"
 #include "detail/runtime/shared/host_thread.hpp"
 #include "detail/runtime/shared/locked_replica.hpp"
@@ -92,10 +93,9 @@ public:
     update_handle update(Field State::* field, F f) {
         return update(gossip::detail::on_field(field, f));
     }
-    /// A stamp for a register or a map, later than those of the state. Taken inside the function of
-    /// an update, it makes that write win over all that this replica has seen. The exception is a
-    /// stamp more than max_ahead_ms ahead: an update that loses to it throws.
-    crdt::stamp_t next_stamp() {
+    /// A stamp for a register or a map. A write with it wins over all that this replica has seen.
+    /// The exception is a stamp more than max_ahead_ms ahead: an update that loses to it throws.
+    crdt::clock_stamp next_stamp() {
         return replica_.inspect([](auto& replica) {
             const auto wall = std::chrono::duration_cast<std::chrono::milliseconds>(
                 std::chrono::system_clock::now().time_since_epoch());

@@ -145,6 +145,18 @@ TEST_CASE_FIXTURE(machine, "updates on a copy count beside readers, and lost sta
     CHECK(eventually([&] { return has_logged("take stamps from next_stamp()"); }));
 }
 
+TEST_CASE_FIXTURE(machine, "a write takes effect although another has come after its stamp") {
+    shared_replica shared(settings("anna"));
+    const auto stamp = shared.next_stamp();
+    bump(shared, 1);
+    shared.update(change([&](service& state, crdt::replica_id me) {
+        service delta;
+        delta.counts = state.counts.put(me, stamp, 1, 7);
+        return delta;
+    }));
+    CHECK(shared.read([](const service& state) { return *state.counts.find(1); }) == 7);
+}
+
 TEST_CASE("undoing an oversized update keeps the local members of the state") {
     gossip::identity who;
     who.name = "anna";
@@ -643,6 +655,7 @@ TEST_CASE_FIXTURE(machine, "SIGTERM ends the wait for peers that never come") {
     const auto began = std::chrono::steady_clock::now();
     CHECK_FALSE(shared.wait_until_caught_up(ample));
     CHECK(std::chrono::steady_clock::now() - began < ample);
+    CHECK_FALSE(shared.wait_until_caught_up());
 }
 
 TEST_CASE_FIXTURE(machine, "an exception in the loop reaches those who wait and who update") {
