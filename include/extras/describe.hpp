@@ -52,7 +52,7 @@ inline std::string describe(const gossip::event& what) {
             return "an update has changed more than the delta that it returned, or only a copy";
         case id_reused:
             return "an earlier start had incarnation " + amount +
-                   " too, so writes may be lost: set a new config.incarnation at each start";
+                   " too, so writes may be lost: leave config.incarnation unset";
         case stamp_not_hybrid:
             return "a write is lost because its stamp, " + amount +
                    ", is a Unix time such as milliseconds: take stamps from next_stamp()";

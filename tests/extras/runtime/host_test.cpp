@@ -54,7 +54,7 @@ int share(const extras::host_settings& chosen, std::size_t count, bool last = fa
     extras::host host(chosen);
     std::cout << "address " << host.identity().address << std::endl;
     std::cout << "status " << host.status_address() << std::endl;
-    gossip::engine<names> engine(gossip::config_of(host.identity()), host.identity().random(0));
+    gossip::engine<names> engine(gossip::config_of(host.identity()));
     engine.update(&names::all, [&](auto& all, auto me) { return all.add(me, chosen.name); });
     const auto has_left = [](const gossip::peer& each) {
         return each.status == gossip::member_status::left;
