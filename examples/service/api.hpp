@@ -45,18 +45,6 @@ public:
         server.Post("/visits", to(&api::count_visit));
     }
 
-    /// Drops what is too old. In whole seconds, so that only the first process to get there has
-    /// anything to send.
-    void expire() {
-        const std::uint64_t now = now_ms() / 1000 * 1000;
-        const auto old = [now](auto& map, crdt::replica_id me) { return map.expire(me, now); };
-        try {
-            shared_.update(&state::sessions, old);
-            shared_.update(&state::requests, old);
-        } catch (const extras::update_refused&) { // NOLINT(bugprone-empty-catch): next time
-        }
-    }
-
 private:
     void log_in(const Request& request, Response& response) {
         const std::string user = checked_name(request.body);

@@ -95,7 +95,6 @@ void serve(int argc, char** argv) {
 
     while (shared.wait_for_signal(1s) == 0) { // throws if the replica has failed
         if (listener.ends_within(0s)) throw std::runtime_error("the HTTP server has failed");
-        api.expire();
         stores->probe();
     }
 } // the requests in flight finish, and then the replica leaves the cluster
