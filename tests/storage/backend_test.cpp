@@ -306,6 +306,16 @@ TEST_CASE("The file backend writes nothing under a name that is no record's") {
     CHECK_FALSE(std::filesystem::exists(place.path() / "out"));
 }
 
+TEST_CASE("A process refuses a folder's second user although flock does nothing") {
+    const extras_test::scratch place;
+    storage::record_files files;
+    const int handle = files.lock(place.path());
+    REQUIRE(::flock(handle, LOCK_UN) == 0); // as under Emscripten
+    CHECK_THROWS_AS(storage::file_backend(place.path()), storage::store_in_use);
+    files.unlock(handle);
+    CHECK_NOTHROW(storage::file_backend(place.path()));
+}
+
 TEST_CASE("Records and directory stores lock what release 0.2 locks") {
     const extras_test::scratch records, store;
     {

@@ -44,14 +44,14 @@ public:
         struct stat locked{};
         if (::fstat(handle, &locked) != 0) return refuse(handle);
         const std::lock_guard one_at_a_time(guard_);
-        if (format == lock_format::folder) {
-            for (auto& [shared, its] : held_) {
-                if (its.device != locked.st_dev || its.node != locked.st_ino) continue;
-                if (its.process != ::getpid()) continue;
-                ::close(handle);
-                ++its.users;
-                return shared;
-            }
+        for (auto& [shared, its] : held_) {
+            if (its.device != locked.st_dev || its.node != locked.st_ino) continue;
+            if (its.process != ::getpid()) continue;
+            ::close(handle);
+            // flock would refuse it too, but under Emscripten that is a stub which always succeeds.
+            if (format == lock_format::file) return -EWOULDBLOCK;
+            ++its.users;
+            return shared;
         }
         if (::flock(handle, LOCK_EX | LOCK_NB) != 0) return refuse(handle);
         held_[handle] = {locked.st_dev, locked.st_ino, 1, ::getpid()};
