@@ -26,6 +26,18 @@ std::string guest_list(const party& state) {
     return lines;
 }
 
+// cpp-httplib limits a body only if it is plain and states its length.
+auto require_plain_body(const httplib::Request& request, httplib::Response& response) {
+    using enum httplib::Server::HandlerResponse;
+    const bool is_encoded =
+        request.has_header("Transfer-Encoding") || request.has_header("Content-Encoding");
+    const bool needs_length =
+        request.method != "GET" && request.method != "HEAD" && request.method != "DELETE";
+    if (!is_encoded && (!needs_length || request.has_header("Content-Length"))) return Unhandled;
+    response.status = 411;
+    return Handled;
+}
+
 int main(int argc, char** argv) try {
     extras::host host(argc, argv, "Serves a guest list on --port PORT.");
     const auto port = static_cast<int>(host.number("port", 8080));
@@ -38,6 +50,7 @@ int main(int argc, char** argv) try {
         const int yes = 1;
         ::setsockopt(socket, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes);
     });
+    http.set_payload_max_length(1000).set_pre_routing_handler(require_plain_body);
     http.Get("/guests", [&](const httplib::Request&, httplib::Response& response) {
         response.body = replica.read(guest_list);
     });

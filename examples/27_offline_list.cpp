@@ -20,10 +20,27 @@ std::string as_text(const std::vector<std::byte>& bytes) {
     return {reinterpret_cast<const char*>(bytes.data()), bytes.size()};
 }
 
+// cpp-httplib limits a body only if it is plain and states its length.
+auto require_plain_body(const httplib::Request& request, httplib::Response& response) {
+    using enum httplib::Server::HandlerResponse;
+    const bool is_encoded =
+        request.has_header("Transfer-Encoding") || request.has_header("Content-Encoding");
+    const bool needs_length =
+        request.method != "GET" && request.method != "HEAD" && request.method != "DELETE";
+    if (!is_encoded && (!needs_length || request.has_header("Content-Length"))) return Unhandled;
+    response.status = 411;
+    return Handled;
+}
+
 void serve(document& doc, int port) {
     std::mutex mutex;
     httplib::Server http;
-    http.set_payload_max_length(1 << 20);
+    // The default, SO_REUSEPORT, would let a second process share the port unnoticed.
+    http.set_socket_options([](int socket) {
+        const int yes = 1;
+        ::setsockopt(socket, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes);
+    });
+    http.set_payload_max_length(1 << 20).set_pre_routing_handler(require_plain_body);
     http.Post("/sync", [&](const httplib::Request& request, httplib::Response& response) {
         const std::lock_guard lock(mutex);
         response.body = as_text(doc.answer(as_bytes(request.body)));

@@ -76,6 +76,26 @@ def lines_of(*command: object) -> set[str]:
     return set(done.stdout.splitlines())
 
 
+def check_guards(program: str, folder: Path, server: Server) -> None:
+    print("A second server finds the port in use, and no body passes the limit.", flush=True)
+    command = [program, str(folder / "second"), "serve", str(server.port)]
+    second = subprocess.run(command, capture_output=True, text=True, timeout=10)
+    assert second.returncode == 1 and "cannot listen" in second.stderr, second.stderr
+
+    for headers in (
+        {"Transfer-Encoding": "chunked"},
+        {"Content-Encoding": "gzip", "Content-Length": "100"},
+        {},
+    ):
+        link = http.client.HTTPConnection("127.0.0.1", server.port, timeout=60)
+        with contextlib.closing(link):
+            link.putrequest("POST", "/sync")
+            for name, value in headers.items():
+                link.putheader(name, value)
+            link.endheaders()
+            assert link.getresponse().status == 411, f"it waits for a body with {headers}"
+
+
 def scenario(program: str, other_client: list[str], folder: Path, server: Server) -> None:
     def run(device: str, verb: str, what: object) -> set[str]:
         return lines_of(program, folder / device, folder / f"{device}.lease", verb, what)
@@ -127,6 +147,7 @@ def main() -> None:
         tempfile.TemporaryDirectory() as folder,
         contextlib.closing(Server(program, Path(folder))) as server,
     ):
+        check_guards(program, Path(folder), server)
         scenario(program, other_client, Path(folder), server)
 
 

@@ -16,6 +16,13 @@
 
 // Both routes read committed state. While the job starts or recovers, they answer 503.
 void add_routes(httplib::Server& http, auto& loop, auto counts, std::uint32_t partitions) {
+    // cpp-httplib would read a body of any size, even without a route for it.
+    http.set_pre_routing_handler([](auto& request, auto& response) {
+        using enum httplib::Server::HandlerResponse;
+        if (request.method == "GET" || request.method == "HEAD") return Unhandled;
+        response.status = 405;
+        return Handled;
+    });
     http.Get("/users/(.+)", [&loop, counts, partitions](auto& request, auto& response) {
         const std::string user = request.matches[1];
         auto count = loop.query(counts, extras::kafka_partition(user, partitions), user).get();
