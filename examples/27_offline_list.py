@@ -67,7 +67,7 @@ def crashing(server: Server) -> Iterator[int]:
         threading.Thread(target=proxy.serve_forever, daemon=True).start()
         yield proxy.server_port
         proxy.shutdown()
-    assert len(seen) == 4, f"{len(seen)} round trips"
+    assert len(seen) == 5, f"{len(seen)} round trips"
 
 
 def lines_of(*command: object) -> set[str]:

@@ -4,6 +4,7 @@
 #include "../wire/limits.hpp"
 
 #include <cstddef>
+#include <cstdint>
 #include <string>
 
 namespace joinery::gossip {
@@ -30,6 +31,10 @@ struct sync_options {
     /// For decoding. The entries of one message share max_memory, times the factor by which
     /// max_message or max_entry exceeds its default. Its dots may take as much again.
     wire::limits limits = {.max_memory = std::size_t{64} << 20U};
+    /// Unless it is 0, the document goes by this id in place of one that it has drawn or adopted.
+    /// Give it to all servers of one document, or to a server that has lost its folder. Never give
+    /// two documents the same. With a hash_key it is ignored.
+    std::uint64_t server_id = 0;
 };
 
 } // namespace joinery::gossip

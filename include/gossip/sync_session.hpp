@@ -39,8 +39,9 @@ public:
     /// one. `accept` is as for document::answer; the session ends if it refuses or throws.
     template <std::predicate<const State&> Accept = detail::accept_all>
     bool receive(std::span<const std::byte> reply, Accept&& accept = {}) {
-        const bool is_taken =
-            client_.receive(document_->port_, reply, detail::untyped<State>(accept));
+        auto& port = document_->port_;
+        const auto adopt = [&](std::uint64_t id) { port.known_servers.adopted = id; };
+        const bool is_taken = client_.receive(port, reply, detail::untyped<State>(accept), adopt);
         document_->call_watches();
         return is_taken;
     }

@@ -17,7 +17,7 @@ enum class sync_status : std::uint8_t {
     partial,   ///< the same, except for fields or values that one side's program does not know
     too_large, ///< something exceeds a limit of sync_options, and was left out
     rejected,  ///< an accept function has returned false
-    mismatch,  ///< the peer has another state, hash key or protocol version
+    mismatch,  ///< the peer has another state, hash key, server id or protocol version
     failed,    ///< a message was damaged, or the server misbehaved: begin a new session
 };
 

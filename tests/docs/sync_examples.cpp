@@ -3,7 +3,9 @@
 #include "own_folder.hpp"
 
 #include <cstddef>
+#include <cstdint>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include <crdt.hpp>
@@ -38,6 +40,7 @@ struct surroundings : docs_test::own_folder {
     bytes body;    ///< erases that note
     bytes message; ///< a live one, which adds the tag "urgent"
     bytes file;
+    std::uint64_t saved_id = 0;
     bool is_admin = false;
     int refusals_told = 0;
 
@@ -56,12 +59,16 @@ struct surroundings : docs_test::own_folder {
         if (!is("Storing it yourself")) return;
         CHECK(server.state().tags.contains("tea"));
         CHECK(file == wire::encode(server.state()));
+        CHECK(saved_id == server.server_id());
     }
 
     static bool accept_changes(const notebook& news) { return news.notes == note_map{}; }
     bytes post(const bytes& request) { return server.answer(request, accept_changes); }
-    bytes load() const { return file; }
-    void save(const bytes& state) { file = state; }
+    std::pair<bytes, std::uint64_t> load() const { return {file, saved_id}; }
+    void save(const bytes& state, std::uint64_t server_id) {
+        file = state;
+        saved_id = server_id;
+    }
     void tell_user(const std::string& key) { refusals_told += key == "rules" ? 1 : 0; }
     void send_live(const bytes& live) {
         CHECK(gossip::reply_status(post(live)) == gossip::sync_status::done);

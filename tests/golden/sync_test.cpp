@@ -42,6 +42,13 @@ std::string transcript() {
     record("a context of two pages", client);
     document stranger;
     record("another hash key", stranger);
+
+    server = document({}, {.server_id = 77});
+    record("a server that names its id", stranger);
+    out << "# a live delta for that id\n";
+    post(stranger.message(tag(stranger, phone, 1)));
+    server = document({}, {.server_id = 78});
+    record("another server id", stranger);
     return out.str();
 }
 

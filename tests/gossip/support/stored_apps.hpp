@@ -10,6 +10,7 @@
 #include <gossip/stored_document.hpp>
 
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -56,6 +57,12 @@ To converted(const From& from) {
 }
 
 inline const gossip::sync_options options{.max_message = 8192};
+
+inline gossip::sync_options with_server_id(std::uint64_t id) {
+    gossip::sync_options chosen = options;
+    chosen.server_id = id;
+    return chosen;
+}
 
 struct planned_failure {};
 
@@ -115,6 +122,8 @@ public:
     virtual void merge(const app& other) = 0;
     virtual bytes answer(const bytes& request, const accept_function& accept) = 0;
     virtual std::unique_ptr<any_session> sync() = 0;
+    virtual bytes message(const app& delta) const = 0;
+    virtual std::uint64_t server_id() const = 0;
     virtual bool has_unsent() const = 0;
     virtual std::vector<std::string> refused_marks() const = 0;
     virtual void discard_refused() = 0;
@@ -127,8 +136,8 @@ template <class State>
 class program final : public any_program {
 public:
     program(storage::any_backend backend, const gossip::detail::document_setup& setup,
-            storage::any_backend id_cache)
-        : doc_(std::move(backend), setup, options, std::move(id_cache)),
+            const gossip::sync_options& chosen, storage::any_backend id_cache)
+        : doc_(std::move(backend), setup, chosen, std::move(id_cache)),
           watched_count_(doc_.state().marks.size()),
           watch_(doc_.watch(&State::marks, [this](const auto& change) { on_change(change); })) {}
 
@@ -147,6 +156,8 @@ public:
         return doc_.answer(request, typed(accept));
     }
     std::unique_ptr<any_session> sync() override { return std::make_unique<session>(doc_); }
+    bytes message(const app& delta) const override { return doc_.message(converted<State>(delta)); }
+    std::uint64_t server_id() const override { return doc_.server_id(); }
     bool has_unsent() const override { return doc_.has_unsent(); }
     std::vector<std::string> refused_marks() const override {
         std::vector<std::string> marks;

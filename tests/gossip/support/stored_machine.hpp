@@ -56,6 +56,7 @@ struct machine_options {
     bool drops_cached_pages = false;
     bool has_two_versions = false;
     std::size_t max_outbox = 0;
+    std::uint64_t server_id = 0;
 };
 
 class machine {
@@ -205,9 +206,11 @@ private:
         setup.min_log = 700;
         setup.max_outbox = options.max_outbox;
         setup.outbox_percent = 0;
+        const gossip::sync_options chosen = with_server_id(options.server_id);
         if (options.has_two_versions && dice_.chance(1, 2))
-            return std::make_unique<program<old_app>>(std::move(backend), setup, std::move(ids));
-        return std::make_unique<program<app>>(std::move(backend), setup, std::move(ids));
+            return std::make_unique<program<old_app>>(std::move(backend), setup, chosen,
+                                                      std::move(ids));
+        return std::make_unique<program<app>>(std::move(backend), setup, chosen, std::move(ids));
     }
 
     gossip::random dice_;

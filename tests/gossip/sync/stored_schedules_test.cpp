@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // Has generated cases.
-// Devices and a server keep stored documents on simulated disks, and sync through faults.
-// The oracle is the plain merge of deltas.
+// Devices and a server keep stored documents on simulated disks, and sync through faults. Some
+// messages stray to another account. The oracle is the plain merge of deltas.
+#include "../support/memory_backend.hpp"
 #include "../support/seeds.hpp"
 #include "../support/stored_machine.hpp"
 
@@ -26,6 +27,8 @@ struct connection {
     std::unique_ptr<any_session> session;
     mark_set device_had, server_had;
     int server_restores = 0;
+    bool had_server_id = false;
+    bool is_new = true;
 };
 
 struct node : machine {
@@ -42,7 +45,10 @@ public:
         : dice_(seed),
           counts_(counts),
           is_server_plain_(seed % 4 == 3),
-          folds_updates_(seed % 3 == 0) {
+          folds_updates_(seed % 3 == 0),
+          plain_({}, with_server_id(seed % 8 == 3 ? seed : 0)),
+          stranger_(gossip_test::memory_backend{&strangers_place_}, gossip::test_seed{0}, options) {
+        stranger_.update([](gossip::changes<app>& change) { edit{"stranger"}.apply(change); });
         machine_options chosen{.has_faults = seed % 5 != 0,
                                .has_id_cache = seed % 7 > 1,
                                .has_births = seed % 11 < 6,
@@ -78,7 +84,8 @@ private:
     void act(node& one) {
         const std::uint64_t roll = dice_.below(100);
         if (roll < 20) return update(one);
-        if (roll < 76) return make_some_trips(one);
+        if (roll < 74) return make_some_trips(one);
+        if (roll < 76) return stray(one);
         if (roll < 80) return one.image.disk.stop_after(1 + dice_.below(16));
         if (roll < 81) return one.cache.stop_after(1 + dice_.below(16));
         if (roll < 84) return restart(one);
@@ -111,6 +118,8 @@ private:
         if (!from.backup) return;
         one.connections = {};
         one.restore(*from.backup);
+        // A server that has lost its record needs the id that its devices have.
+        if (is_server(one) && one.image.floor == app{}) one.options.server_id = named_id_;
         server_restores_ += is_server(one) ? 1 : 0;
         start(one);
         ++counts_[&from == &one ? "restored folders" : "copied folders"];
@@ -195,6 +204,7 @@ private:
                 return true;
             });
         });
+        if (reply && named_id_ == 0) named_id_ = nodes_[0].running->server_id();
         return reply;
     }
     void run_plain_client() {
@@ -215,10 +225,36 @@ private:
         for (auto left = dice_.below(4); !is_server(one) && left > 0 && !one.has_crashed(); --left)
             make_trip(one, link, true);
     }
+    void begin_if_ended(node& one, connection& link) const {
+        if (link.session) return;
+        link = {one.running->sync(), one.running->marks(), server_state().marks, server_restores_,
+                one.running->server_id() != 0};
+    }
+    /// The device signs in to another account, between sessions or in the middle of one.
+    void stray(node& one) {
+        if (is_server(one) || one.running->server_id() == 0) return;
+        connection& link = one.connections[0];
+        begin_if_ended(one, link);
+        const auto request = link.session->request();
+        if (!link.had_server_id || !request) return;
+        gossip::detail::sync_request sent;
+        gossip::detail::decode_sync_message(*request, sent);
+        expect(!link.is_new || sent.exchange.delta.empty(), "another account sees an update");
+
+        const app strangers = stranger_.state();
+        const bytes reply = stranger_.answer(*request);
+        stranger_.answer(one.running->message(one.running->state()));
+        expect(stranger_.state() == strangers, "another account has merged an update");
+        receive(one, link, reply);
+        expect(link.session->status() == sync_status::mismatch, "a device takes another account");
+        one.running->answer(stranger_.message(strangers), [](const app&) { return true; });
+        expect(!one.running->marks().contains("stranger"), "a device has merged another account");
+        link = {};
+        ++counts_["strayed sessions"];
+    }
     sync_status make_trip(node& one, connection& link, bool is_lossy) {
-        if (!link.session)
-            link = {one.running->sync(), one.running->marks(), server_state().marks,
-                    server_restores_};
+        begin_if_ended(one, link);
+        link.is_new = false;
         if (const auto request = link.session->request()) {
             const bool is_lost = is_lossy && dice_.chance(1, 15);
             const std::optional<bytes> reply = is_lost ? std::nullopt : serve(*request);
@@ -231,6 +267,7 @@ private:
         const sync_status status = link.session->status();
         if (status == sync_status::running) return status;
         ++counts_["sessions that end as " + std::string(name_of(status))];
+        expect(status != sync_status::mismatch, "a device takes its server for another");
         if (status == sync_status::done && link.server_restores == server_restores_)
             expect(crdt::leq(link.device_had, server_state().marks) &&
                        crdt::leq(link.server_had, one.running->marks()),
@@ -316,7 +353,10 @@ private:
     int server_restores_ = 0;
     int edits_ = 0;
     std::deque<node> nodes_;
-    gossip::document<app> plain_{{}, options};
+    gossip::document<app> plain_;
+    std::uint64_t named_id_ = 0; ///< by the stored server
+    gossip_test::memory_place strangers_place_;
+    gossip::stored_document<app> stranger_; ///< the server of another account
 
     std::map<std::string, app> deltas_; ///< of all updates, by their marks
     mark_set all_marks_;
@@ -325,7 +365,7 @@ private:
 };
 
 TEST_CASE("stored documents keep what they acknowledge, and end at the join "
-          "(rules D1, D2, D4, D5, D6, D8, D10, D11, D12)") {
+          "(rules D1, D2, D4, D5, D6, D8, D10, D11, D12, D17, D18, Y15)") {
     tally counts;
     const auto seeds = gossip_test::seed_range(400);
     for (const std::uint64_t seed : seeds) {
@@ -338,7 +378,8 @@ TEST_CASE("stored documents keep what they acknowledge, and end at the join "
     MESSAGE(seeds.size(), " histories", report);
     for (const char* each :
          {"crashes within a call", "failed writes", "torn writes", "restored folders",
-          "copied folders", "discards", "large updates refused", "sessions that end as partial"}) {
+          "copied folders", "discards", "large updates refused", "sessions that end as partial",
+          "strayed sessions"}) {
         CAPTURE(each);
         CHECK(counts[each] >= seeds.size() / 10);
     }

@@ -49,7 +49,7 @@ TEST_CASE("another hash key is a mismatch, also for a live delta (rule Y13)") {
     document client({}, {.hash_key = "one"}), server({}, {.hash_key = "other"});
     const bytes message = client.message(tag(client, phone, 1));
     CHECK(gossip::reply_status(server.answer(message)) == sync_status::mismatch);
-    CHECK(sync_with(client, server).reason == "the server has another hash_key");
+    CHECK(sync_with(client, server).reason == "the server has another hash_key or server_id");
     CHECK(server.state() == notebook{});
 }
 

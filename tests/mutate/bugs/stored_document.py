@@ -65,6 +65,11 @@ BUGS: dict[str, list[Edit]] = {
     "D13_torn_write_is_damage": instead(
         "record", "document_frames::is_damaged(stored, good)", "good != stored.size()"
     ),
+    "D17_named_id_not_stored": unless(
+        "store", "append(document_entry::of_servers(record().token(), bytes));"
+    ),
+    "D18_no_greeting": unless("session", "return send(store, step::greeting, {});"),
+    "Y15_any_tag_admitted": instead("../sync/server", "local.admits(request.capabilities)", "true"),
 }
 
 SUBJECT = UnitTests(

@@ -49,6 +49,8 @@ public:
             if (!may_append_) write_whole(record_.bytes());
         });
     }
+    /// The first write stores them. Precondition: there has been none.
+    void add_servers(std::span<const std::byte> ids) { record_.add_servers(ids); }
     void replace(document_record next) {
         write_whole(next.bytes());
         record_ = std::move(next);

@@ -24,11 +24,16 @@ struct document_entry {
     update_range numbers = {}; ///< of a head: the format, and the entries of the snapshot
     std::uint64_t token = 0;   ///< see id_cache
     std::span<const std::byte> payload = {};
+
+    /// A token with the server_ids as its payload, which release 0.9 passes over.
+    static document_entry of_servers(std::uint64_t same_token, std::span<const std::byte> ids) {
+        return {.what = kind::token, .token = same_token, .payload = ids};
+    }
 };
 
 /// The record of a stored_document, without I/O: a snapshot, followed by a log.
 ///
-/// State      the bytes; the outbox and the token that their entries lead to.
+/// State      the bytes; the outbox, the token and the server ids that their entries lead to.
 /// Invariant  each unsent update has an entry to itself, so the state can be rebuilt without it.
 class document_record {
 public:
@@ -71,6 +76,8 @@ public:
         return bytes().subspan(update.offset, update.size);
     }
     std::uint64_t token() const { return token_; }
+    /// The encoded server_ids; empty if it has none.
+    bytes_view servers() const { return bytes().subspan(servers_offset_, servers_size_); }
     /// The number of the newest update; 0 if there is none.
     std::uint64_t last_number() const { return last_number_; }
 
@@ -97,17 +104,25 @@ public:
         apply(entry, bytes_.size());
     }
 
+    /// Adds server ids that need no write of their own, and that bring no compaction nearer.
+    void add_servers(bytes_view ids) {
+        const std::size_t size_before = bytes_.size();
+        add(document_entry::of_servers(token_, ids));
+        snapshot_size_ += bytes_.size() - size_before;
+    }
+
     /// A record that is only a snapshot. It has `value`, and the updates of this record that `kept`
     /// lists.
     document_record rewritten(bytes_view value, const document_outbox& kept,
                               std::uint64_t token) const {
-        std::uint64_t entries = 2;
+        std::uint64_t entries = servers().empty() ? 2 : 3;
         for (const unsent_update& each : kept.all())
             entries += each.status == update_status::pending ? 1 : 2;
 
         document_record result;
         result.hash_key_ = hash_key_;
         result.add_head(entries, token);
+        if (!servers().empty()) result.add(document_entry::of_servers(token, servers()));
         result.add({.what = kind::merged, .payload = value});
         for (const unsent_update& each : kept.all()) {
             result.add({kind::update, each.numbers, token, delta_of(each)});
@@ -139,8 +154,13 @@ private:
                 last_number_ = entry.numbers.last;
                 token_ = entry.token;
                 break;
-            case kind::head:
-            case kind::token: token_ = entry.token; break;
+            case kind::head: token_ = entry.token; break;
+            case kind::token:
+                token_ = entry.token;
+                if (entry.payload.empty()) break;
+                servers_offset_ = payload_offset;
+                servers_size_ = entry.payload.size();
+                break;
             case kind::sent: outbox_.remove(entry.numbers); break;
             case kind::refused: outbox_.set_status(entry.numbers, update_status::refused); break;
             case kind::partial: outbox_.set_status(entry.numbers, update_status::partial); break;
@@ -207,6 +227,8 @@ private:
     document_outbox outbox_;
     std::uint64_t token_ = 0;
     std::uint64_t last_number_ = 0;
+    std::size_t servers_offset_ = 0;
+    std::size_t servers_size_ = 0;
 };
 
 } // namespace joinery::gossip::detail

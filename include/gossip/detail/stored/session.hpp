@@ -65,7 +65,7 @@ private:
     using store_type = document_store<State>;
     static constexpr std::size_t message_overhead = 64;
 
-    enum class step : std::uint8_t { none, push, probe, comparison };
+    enum class step : std::uint8_t { none, greeting, push, probe, comparison };
     /// The part of one update that was in a refused request of the comparison.
     struct probe {
         update_range numbers;
@@ -86,6 +86,9 @@ private:
     // Requests
 
     void prepare_request(store_type& store) {
+        // No update leaves before the server has had the chance to name its id (D18).
+        if (!has_met_server_ && store.port().servers().adopted != 0 && !store.outbox().empty())
+            return send(store, step::greeting, {});
         if (!probes_.empty()) return send(store, step::probe, probes_.back().part);
         // Only once for each request of the comparison, so that steady writes cannot starve it.
         if (std::exchange(is_new_round_, false)) schedule_.extend_to(store.record().last_number());
@@ -134,6 +137,7 @@ private:
             throw;
         }
         if (is_taken) awaited_ = step::none;
+        has_met_server_ = has_met_server_ || is_taken;
         if (client_.has_ended() && probes_.empty()) has_ended_ = true;
         if (is_refusal_unexplained_ && store.outbox().has_refused())
             is_refusal_unexplained_ = false;
@@ -149,12 +153,28 @@ private:
         } else if (reply.request != 0 && reply.request != wire::content_hash64(request_)) { // D8
             if (++ignored_replies_ <= store.port().options().max_replies) return false;
             end(sync_outcome::too_many_replies);
-        } else if (awaited_ == step::probe) {
-            on_probe(store, reply);
-        } else {
-            on_push(store, reply);
+        } else if (passes_server_check(store, reply)) {
+            if (awaited_ == step::greeting) on_greeting(reply);
+            if (awaited_ == step::push) on_push(store, reply);
+            if (awaited_ == step::probe) on_probe(store, reply);
         }
         return true;
+    }
+    /// If not, the session has ended, or sends the same delta again.
+    bool passes_server_check(store_type& store, const sync_reply& reply) {
+        const auto adopt = [&](std::uint64_t id) { store.adopt_server(id); };
+        const server_verdict verdict = check_server(store.port(), reply, adopt);
+        if (verdict == server_verdict::mismatch) end(sync_outcome::other_hash_key);
+        if (verdict == server_verdict::repeat &&
+            ++ignored_replies_ > store.port().options().max_replies)
+            end(sync_outcome::too_many_replies);
+        return verdict == server_verdict::proceed;
+    }
+    void on_greeting(const sync_reply& reply) {
+        if (!was_read(reply)) end_unread(reply.outcome);
+    }
+    void end_unread(sync_outcome said) {
+        end(meaning_of(said).status == sync_status::mismatch ? said : sync_outcome::malformed);
     }
 
     /// Whether the server has read the delta, and then refused it.
@@ -183,7 +203,7 @@ private:
         } else if (is_undecodable || meaning_of(said).status == sync_status::too_large) {
             schedule_.on_unreadable(batch_);
         } else {
-            end(meaning_of(said).status == sync_status::mismatch ? said : sync_outcome::malformed);
+            end_unread(said);
         }
     }
     void on_partial(store_type& store, sync_outcome said) {
@@ -196,7 +216,8 @@ private:
     }
 
     bool on_comparison(store_type& store, bytes_view reply, sync_accept accept) {
-        if (!client_.receive(store.port(), reply, accept)) return false;
+        const auto adopt = [&](std::uint64_t id) { store.adopt_server(id); };
+        if (!client_.receive(store.port(), reply, accept, adopt)) return false;
         is_new_round_ = true; // the next request may hold parts of any update so far
         note(client_.outcome());
         if (client_.has_uploaded_all()) mark_rest_as_sent(store);
@@ -252,6 +273,7 @@ private:
     push_schedule::batch batch_; ///< of a push
     std::size_t ignored_replies_ = 0;
     sync_outcome outcome_ = sync_outcome::ok; ///< the worst so far
+    bool has_met_server_ = false;
     bool is_new_round_ = true;
     bool is_refusal_unexplained_ = false;
     bool has_ended_ = false;

@@ -5,6 +5,7 @@
 #include "../../document.hpp"
 #include "../../random.hpp"
 #include "../../test_seed.hpp"
+#include "../sync/server_check.hpp"
 #include "id_cache.hpp"
 #include "log.hpp"
 #include "value.hpp"
@@ -52,6 +53,7 @@ public:
           ids_(std::move(id_backend)) {
         reload();
         self_ = ids_.find(record().token()).value_or(self_);
+        if (port().uses_server_ids()) open_servers(options.server_id);
     }
 
     const document<State>& view() const { return document_; }
@@ -131,8 +133,56 @@ public:
         reload();
     }
 
+    /// If the reply to these bytes is the first to name the document's own id, stores that (D17).
+    void store_id_for(bytes_view request) {
+        if (port().servers().own == 0 || document_.server_id() != 0) return;
+        if (!sync_server::asks_for_id(port(), request)) return;
+        server_ids next = port().servers();
+        next.has_named_own = true;
+        store_servers(std::move(next));
+    }
+    void adopt_server(std::uint64_t id) {
+        server_ids next = port().servers();
+        next.adopted = id;
+        store_servers(std::move(next));
+    }
+    void forget_server() {
+        if (port().servers().adopted == 0) return;
+        server_ids next;
+        next.own = new_server_id(draw()); // or clients with the old one would follow to any server
+        store_servers(std::move(next));
+    }
+
 private:
     crdt::replica_id new_id() { return {draw()}; }
+    static std::uint64_t new_server_id(std::uint64_t random) {
+        return std::max<std::uint64_t>(wire::mix(random, 1), 1);
+    }
+
+    void open_servers(std::uint64_t given) {
+        server_ids& known = port().known_servers;
+        const bytes_view stored = record().servers();
+        if (stored.empty()) {
+            known.own = new_server_id(setup_.seed);
+            known.origin = origin_of(port());
+        } else if (!decode_body(stored, limits_of_own_bytes({}), known)) {
+            throw storage::store_failure("the stored document has the format of a later release");
+        }
+        if (given != 0) known.adopted = given;
+        if (const auto bytes = encoded(known); !std::ranges::equal(bytes, stored))
+            log_.add_servers(bytes);
+    }
+    void store_servers(server_ids next) {
+        server_ids& known = port().known_servers;
+        const std::vector<std::byte> bytes = encoded(next);
+        append(document_entry::of_servers(record().token(), bytes));
+        known = std::move(next);
+    }
+    static std::vector<std::byte> encoded(const server_ids& ids) {
+        wire::writer w;
+        putter{w}.part(ids);
+        return w.take();
+    }
 
     /// Throws wire::decode_error for bytes that would keep the record from opening.
     static State read_back(bytes_view bytes) { return value::decode(bytes).state; }

@@ -17,6 +17,15 @@ namespace joinery::gossip::detail {
 
 inline constexpr std::uint64_t sync_version = 1;
 
+/// The bits of a message's `capabilities`. Every release ignores those that it does not know.
+struct sync_capability {
+    /// A request asks for the server's id, and a reply has it.
+    static constexpr std::uint64_t server_id = 1;
+    /// A hash of the id that a request is meant for, or 0. It lies here because 0.8 and 0.9 refuse
+    /// a request with one more field.
+    static constexpr std::uint64_t server_tag = 0xffff'ffff'0000'0000U;
+};
+
 /// Which body a message has.
 enum class sync_step : std::uint8_t { none, hello, compare, exchange };
 
@@ -134,6 +143,11 @@ struct sync_reply {
     std::uint64_t oldest_version = 1;
     std::uint64_t newest_version = sync_version;
     struct {
+        std::uint64_t id = 0;
+        std::uint64_t former = 0;
+        sync_blob origin; ///< only if the request was meant for another id
+    } server;
+    struct {
         sync_sizes sizes;
         containers::column<sync_root> roots;
         sync_blob context; ///< one page
@@ -153,6 +167,8 @@ struct sync_reply {
     static void layout(auto& m, auto io) {
         io.varint(m.version, m.capabilities).fixed(m.request, m.outcome, m.step);
         if (m.outcome == sync_outcome::other_version) io.varint(m.oldest_version, m.newest_version);
+        if ((m.capabilities & sync_capability::server_id) != 0)
+            io.fixed(m.server.id).varint(m.server.former).part(m.server.origin);
         if (m.step == sync_step::hello) {
             io.part(m.hello.sizes).list(m.hello.roots, 12);
             io.part(m.hello.context).part(m.hello.cursor);

@@ -20,7 +20,7 @@ enum class sync_outcome : std::uint8_t {
     message_too_large,
     rejected,
     other_state,
-    other_hash_key,
+    other_hash_key, ///< or another server id
     other_version,
     malformed,
     // Only a client finds these.
@@ -48,7 +48,7 @@ constexpr sync_meaning meaning_of(sync_outcome outcome) {
         case message_too_large: return {is::too_large, "a message is too large"};
         case rejected: return {is::rejected, "an accept function has refused changes"};
         case other_state: return {is::mismatch, "the server has another type of state"};
-        case other_hash_key: return {is::mismatch, "the server has another hash_key"};
+        case other_hash_key: return {is::mismatch, "the server has another hash_key or server_id"};
         case other_version: return {is::mismatch, "the server has another protocol version"};
         case stale_server: return {is::failed, "a stale copy of the document has answered"};
         case too_many_replies: return {is::failed, "the session has not ended within max_replies"};

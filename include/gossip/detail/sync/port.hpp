@@ -5,6 +5,7 @@
 #include "../../../merkle/index.hpp"
 #include "../../sync_options.hpp"
 #include "messages.hpp"
+#include "server_ids.hpp"
 
 #include <algorithm>
 #include <cstddef>
@@ -59,6 +60,7 @@ public:
 
     virtual const sync_options& options() const = 0;
     virtual sync_identity identity() const = 0;
+    virtual const server_ids& servers() const = 0;
     virtual wire::digest fingerprint() const = 0;
     virtual const std::vector<std::uint32_t>& fields() const = 0;
     /// Null for an unknown field.
@@ -82,8 +84,15 @@ public:
     sync_sizes sizes() const {
         return sync_sizes{}.common_with({options().max_message, options().max_entry});
     }
+    bool uses_server_ids() const { return options().hash_key.empty(); }
+    /// Those of a session's request.
+    std::uint64_t capabilities() const {
+        if (!uses_server_ids()) return 0;
+        return sync_capability::server_id | server_ids::tag_of(servers().adopted);
+    }
     sync_request new_request(sync_step step) const {
         sync_request request;
+        request.capabilities = capabilities();
         request.identity = identity();
         request.sizes = sizes();
         request.step = step;

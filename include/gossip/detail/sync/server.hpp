@@ -36,6 +36,16 @@ public:
         return encode_sync_message(reply);
     }
 
+    /// Whether answer() would name the document's id in its reply to these bytes.
+    static bool asks_for_id(const sync_port& port, bytes_view bytes) {
+        wire::reader head(bytes);
+        head.varint(); // the version
+        if ((head.varint() & sync_capability::server_id) == 0) return false;
+        if (bytes.size() > port.sizes().longest_message()) return false;
+        return has_sync_checksum<sync_request>(bytes) &&
+               sync_guarded([&] { checked_request(bytes, port.identity()); }) == sync_outcome::ok;
+    }
+
 private:
     /// One request, on its way to a reply.
     struct call {
@@ -67,6 +77,7 @@ private:
         if (!has_sync_checksum<sync_request>(bytes)) throw sync_refusal{sync_outcome::malformed};
         reply.request = wire::content_hash64(bytes);
         const sync_request request = checked_request(bytes, port.identity());
+        check_server_id(port.servers(), request, reply);
         const call current{port, request, bytes.size(), port.sizes().common_with(request.sizes),
                            reply};
         reply.step = request.step;
@@ -88,6 +99,18 @@ private:
         if (local.hash_key != request.identity.hash_key)
             throw sync_refusal{sync_outcome::other_hash_key};
         return request;
+    }
+
+    static void check_server_id(const server_ids& local, const sync_request& request,
+                                sync_reply& reply) {
+        if ((request.capabilities & sync_capability::server_id) != 0 && local.current() != 0) {
+            reply.capabilities = sync_capability::server_id;
+            reply.server.id = local.current();
+            reply.server.former = local.former();
+        }
+        if (local.admits(request.capabilities)) return;
+        reply.server.origin = local.origin;
+        throw sync_refusal{sync_outcome::other_hash_key};
     }
 
     void greet(const call& current) {

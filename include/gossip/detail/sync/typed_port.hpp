@@ -125,9 +125,11 @@ public:
         : typed_sync_port(wire::keyed_hasher(bytes_of(options.hash_key)), options) {
         local.can_repair(); // keeps the index from being suspended
         local.assign(std::move(stored));
+        if (uses_server_ids()) known_servers.adopted = options.server_id;
     }
 
     indexed_state<State> local;
+    server_ids known_servers;
 
     State update(crdt::replica_id self, function_ref<State(State&)> f, std::exception_ptr& thrown) {
         const auto nothing_more = [](State&, State&) {};
@@ -142,6 +144,7 @@ public:
             result.accepted_name = name_hash(State::accepted_schema_name);
         return result;
     }
+    const server_ids& servers() const override { return known_servers; }
     wire::digest fingerprint() const override { return local.root() + local.context_digest(); }
     const std::vector<std::uint32_t>& fields() const override { return local.fields(); }
     const merkle::keyed_index* index(std::uint32_t field) const override {
