@@ -159,6 +159,7 @@ private:
                 return delta;
             });
         } catch (const gossip::value_too_large&) {
+            if (!is_replica) return; // an engine keeps the update
             oracle.retract(written.back());
             written.pop_back();
         }

@@ -33,8 +33,8 @@ struct replica_writer {
 
     safety_rules rules;
     random chance;
-    /// The engine's incarnation, greater at each start. Two starts from one image of the disk differ
-    /// in it, also without a clock.
+    /// The engine's incarnation, greater at each start. Two starts from one image of the disk
+    /// differ in it, also without a clock.
     std::uint64_t run;
 
     crdt::replica_id id;
