@@ -36,6 +36,8 @@ TOLERANCES = {
     "ack_max": Tolerance(1.5, 20),
     "ready_max": Tolerance(1.5, 200),
     "leave_max": Tolerance(1.5, 200),
+    "detect_max": Tolerance(1.1, 0),
+    "false_deaths": Tolerance(1.25, 5, ""),
     "settle": Tolerance(1.5, 400),
     "bytes": Tolerance(1.1, 0, "B"),
     "cross_zone_bytes": Tolerance(1.1, 0, "B"),
@@ -113,6 +115,8 @@ def compare(ours: list[Run], theirs: list[Run]) -> Iterator[Row]:
     has_zones = any(run.totals["cross_zone_bytes"] for run in ours)
     for figure in TOLERANCES:
         if figure.startswith(("local_", "cross_zone_")) and not has_zones:
+            continue
+        if figure == "false_deaths" and not any(run.totals[figure] for run in ours + theirs):
             continue
         row = Row(figure, over_seeds(ours, figure), over_seeds(theirs, figure))
         if figure.endswith("_p99") and (not row.ours or (theirs and not row.theirs)):

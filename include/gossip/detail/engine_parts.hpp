@@ -108,6 +108,7 @@ public:
         if (leave_deadline() <= peers.now()) hand_over(state, nullptr);
         if (peers.now() < next_interval_) return;
         next_interval_ = peers.now() + peers.settings.interval;
+        peers.schedule.on_lag(peers.detector().lag(), peers.now());
         batching_.begin_interval(peers.stats.updates);
         peers.payload.begin_interval(peers.stats);
         dissemination.begin_interval(peers, merger.is_quiet(peers, dissemination));

@@ -394,6 +394,32 @@ TEST_CASE("the largest datagram that reaches a member is searched for, and told 
     CHECK(std::get<1>(search(1400, false)) == 1400U);
 }
 
+TEST_CASE("late answers of two members are an overload, which spaces out searches and then fades") {
+    company_of<open_member> at(3);
+    detail::members& its = at.it.parts;
+    const auto other = [&](std::size_t place) -> detail::member& {
+        return *its.self.find(its.self.links.roster.live()[place]);
+    };
+    const auto answer_late = [&](std::size_t place) {
+        its.detector.ask(other(place), its.now());
+        its.detector.answered(its.self, other(place), 2s);
+    };
+    answer_late(0);
+    CHECK((its.detector.lag() == 0s));
+    answer_late(1);
+    CHECK((its.detector.lag() == 2s));
+    at.run_for(10ms);
+    its.paths.begin(its.self, other(0));
+    at.run_for(1s);
+    REQUIRE(its.paths.empty());
+    its.paths.begin(its.self, other(1));
+    CHECK(its.paths.empty());
+    at.run_for(30s);
+    CHECK((its.detector.lag() == 0s));
+    its.paths.begin(its.self, other(1));
+    CHECK(!its.paths.empty());
+}
+
 TEST_CASE("strangers wait for the application, and come in when it says so") {
     auto settings = company::settings_of("it");
     settings.confirm_joins = true;

@@ -6,6 +6,7 @@
 #include <doctest/doctest.h>
 
 #include <cstddef>
+#include <cstdint>
 #include <string>
 #include <vector>
 
@@ -27,7 +28,80 @@ member_network settled(std::size_t nodes) {
     return net;
 }
 
+/// With neither a label nor a secret, unless `label` is given.
+gossip::membership member_at(std::size_t node, const std::string& name,
+                             const std::vector<std::size_t>& seeds, const char* label = nullptr) {
+    gossip::membership_config config;
+    config.name = name;
+    config.address = member_address(node);
+    if (label != nullptr) config.cluster = label;
+    for (const std::size_t each : seeds) config.seeds.push_back(member_address(each));
+    return {config, joinery::wire::fnv1a(name) + node + 100 * seeds.size()};
+}
+
+/// Members 0 to 3 have the seed 0, and members 4 and 5 the seed 4. Member 3 has just been killed.
+member_network two_clusters(const char* label = nullptr) {
+    member_network net(1, {0, 0, 1ms, 10ms});
+    for (const std::size_t node : up_to(6))
+        net.add(member_address(node),
+                member_at(node, member_name(node), {node < 4 ? 0U : 4U}, label));
+    net.run_for(10s);
+    net.stop(3);
+    return net;
+}
+
+std::size_t known_to(const member_network& net, std::size_t node) {
+    return net.engine(node).live_count();
+}
+
 } // namespace
+
+TEST_CASE("two clusters stay apart when a member of one gets the address of a killed member") {
+    for (const gossip::duration later : {0s, 3s, 60s, 7200s}) {
+        for (const std::uint32_t loss : {0U, 200U}) {
+            INFO("after " << later / 1s << " s, with a loss of " << loss);
+            member_network net = two_clusters();
+            net.run_for(later);
+            net.set_faults({loss, 0, 1ms, 10ms});
+            net.restart(3, member_at(3, "other", {4}));
+            net.run_for(300s);
+            CHECK(net.engine(0).members().size() <= 3);
+            CHECK(known_to(net, 0) == 2);
+            CHECK(known_to(net, 3) == 2);
+            CHECK(known_to(net, 4) == 2);
+        }
+    }
+}
+
+TEST_CASE("a new process at the address of a killed member joins if anything shows it belongs") {
+    member_network net = two_clusters();
+    net.run_for(60s);
+    SUBCASE("it has the same name") { net.restart(3, member_at(3, member_name(3), {})); }
+    SUBCASE("the cluster has a label") {
+        net = two_clusters("shop");
+        net.run_for(60s);
+        net.restart(3, member_at(3, "other", {}, "shop"));
+    }
+    SUBCASE("it was kept out, and then greets a seed") {
+        net.restart(3, member_at(3, "other", {}));
+        net.run_for(60s);
+        CHECK(known_to(net, 3) == 0);
+        net.engine(3).set_seeds({member_address(0)});
+    }
+    SUBCASE("it was kept out, and then becomes a seed") {
+        net.restart(3, member_at(3, "other", {}));
+        net.run_for(60s);
+        net.engine(1).set_seeds({member_address(3)});
+    }
+    SUBCASE("all have restarted under new names") {
+        for (const std::size_t node : up_to(4)) {
+            net.restart(node, member_at(node, "new" + member_name(node), {0}));
+            net.run_for(15s);
+        }
+    }
+    net.run_for(30s);
+    for (const std::size_t node : up_to(4)) CHECK(known_to(net, node) == 3);
+}
 
 TEST_CASE("the small side of a partition soon sees only itself, whatever the cluster's size") {
     for (const std::size_t nodes : {10U, 30U}) {

@@ -60,6 +60,7 @@ TEST_CASE("members that all have the same address report the other seed") {
 TEST_CASE("a member never reports its own address as a silent seed, however it is spelled") {
     gossip::config config{
         .name = "anna", .incarnation = 1, .seeds = {"anna.example:1", "bert.example:1"}};
+    config.trusts_transport = true;
     SUBCASE("without config.address") {}
     SUBCASE("with another spelling in it") { config.address = "10.0.0.1:1"; }
     engine member(config, 1);

@@ -55,6 +55,21 @@ void later(scene& s) { s.now += 2s; }
 
 } // namespace
 
+TEST_CASE("under an overload, repairs and rounds of digests wait for the lag") {
+    scene s;
+    at_rest(s);
+    s.schedule.on_lag(500ms, s.now);
+    CHECK(s.decide() == action::repair);
+    CHECK(s.schedule.wants_digests(s.now, true));
+    s.peer = {};
+    s.schedule.on_lag(500ms, s.now += 400ms);
+    CHECK(s.decide() == action::wait);
+    CHECK(!s.schedule.wants_digests(s.now, true));
+    s.schedule.on_lag(500ms, s.now += 600ms);
+    CHECK(s.decide() == action::repair);
+    CHECK(s.schedule.wants_digests(s.now, true));
+}
+
 TEST_CASE("a difference is waited out, repaired or transferred, by what has happened before") {
     struct row {
         std::vector<step> steps;

@@ -53,6 +53,22 @@ TEST_CASE("a member that turns ready without a write that all others had is coun
     CHECK(run.totals.at("premature") == 1);
 }
 
+TEST_CASE("a death is timed if that run was killed, and false if it still runs") {
+    result run;
+    ledger history{run, 10s, {}};
+    view& observer = history.add_view({0, 0});
+    view& victim = history.add_view({1, 0});
+    history.on_up(observer, 1);
+    history.on_down(observer, 1, 12s);
+    history.on_up(observer, 1);
+    victim.killed = 20s;
+    history.add_view({1, 0});
+    history.on_down(observer, 1, 25s);
+    CHECK(figure({run}, "false_deaths") == 1);
+    CHECK(figure({run}, "last_false_death") == 2000);
+    CHECK(figure({run}, "detect_max") == 5000);
+}
+
 TEST_CASE("every scene of the matrix parses") {
     const auto lines =
         read_scenes(joinery_test::checkout() / "tests/gossip/support/matrix/scenes.txt");

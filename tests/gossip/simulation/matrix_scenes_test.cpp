@@ -224,7 +224,7 @@ TEST_CASE("a transfer on a slow link takes little more than the link needs, and 
     for (const auto& each : seconds) {
         CAPTURE(each.first);
         for (result& run : check_runs(each.first, {{"settle", 1000 * each.second}})) {
-            CHECK(run.statistics["false_deaths"] == 0);
+            CHECK(run.totals.at("false_deaths") == 0);
             CHECK(run.statistics["state_transfers_given_up"] == 0);
             CHECK(run.statistics["event.path_limit"] == 0);
         }
@@ -261,6 +261,14 @@ TEST_CASE("digests do not keep a repair from ending on thin uplinks") {
 
 TEST_CASE("all survivors agree on the death of a whole zone within 16 s") {
     CHECK(count_events("member_down", "zone-killed-n170", "timeout=0") == 90 * 80);
+}
+
+TEST_CASE("a starved cluster calms down after a freeze, and declares nobody dead") {
+    check_runs("starved-n30", {{"false_deaths", 0}, {"datagrams", 35'000}});
+}
+
+TEST_CASE("a killed member is found within 25 s after all paths have become slow") {
+    check_runs("idle-killed-slowed", {{"detect_max", 25'000}, {"false_deaths", 0}});
 }
 
 TEST_CASE("a path that drops every large datagram is reported, once at each end") {

@@ -100,7 +100,7 @@ TEST_CASE("under steady writes, healthy members do not wait for others and all c
         for (const std::string& each : gossip_matrix::violations)
             CHECK_MESSAGE(run.totals.at(each) == 0, each);
         if (is_slow) {
-            CHECK(run.statistics["false_deaths"] == 0);
+            CHECK(run.totals.at("false_deaths") == 0);
             continue;
         }
         CHECK(gossip_matrix::figure({run}, "quiet_max") <= 5000);

@@ -58,11 +58,13 @@ public:
     template <class Engine>
     bool meet(Engine& other, const std::string& at, joinery::gossip::time_point now) {
         it_.advance(now);
+        const auto seeds = std::exchange(it_.self.settings.seeds, {at}); // so it is invited
         it_.self.links.hello(at, it_.now());
         for (int round = 0; round < 8; ++round) {
             for (const auto& each : said()) other.receive(address(), each, now);
             hear(other, now);
         }
+        it_.self.settings.seeds = seeds;
         with_ = it_.self.links.roster.live().empty() ? 0 : it_.self.links.roster.live().front();
         return with_ != 0;
     }

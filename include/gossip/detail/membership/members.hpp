@@ -110,6 +110,7 @@ public:
         const bool sealed = datagram.size() > 1 && datagram[1] == std::byte{'S'}; // see seal.hpp
         if (opened == status::unsupported && !sealed && !std::exchange(met_old_, true))
             self.tell(event_kind::old_protocol, std::string(from));
+        if (opened == status::ok && is_greeting(came.what)) note_greeting(from, datagram);
         if (came.found != nullptr) welcomed(*came.found, came.trip);
         into.what = came.what;
         into.bytes = came.from == nullptr ? datagram.size() : came.message.size() + 1;
@@ -307,8 +308,23 @@ private:
         if (size == 0 || from.known.status != member_status::alive) answered(from, trip);
         return true;
     }
+    // A seed may be a name, and answer from another address.
+    void note_greeting(std::string_view from, bytes_view datagram) {
+        if (!self.invited.is_needed() || self.leaving) return;
+        const auto said = greeting::read(datagram);
+        if (!said) return;
+        if (said->what == kind::hello) {
+            member* m =
+                self.links.roster.find(said->run, said->address.empty() ? from : said->address);
+            if (m != nullptr && self.invited.on_hello(*m)) end_wait(*m);
+        } else if (const auto* asked = self.links.questions.find(said->nonce)) {
+            if (std::ranges::contains(self.settings.seeds, asked->address))
+                self.invited.invite(said->run);
+        }
+    }
     void welcomed(member& found, duration trip) {
         if (self.leaving) return;
+        if (self.invited.on_welcome(self.links.roster, found)) found.has = 0; // see end_wait
         for (member* each : self.links.roster.at(found.known.address))
             if (each != &found && each->live()) detector.challenge(self, *each);
         answered(found, trip);
@@ -367,8 +383,12 @@ private:
     // Who comes in
     // With confirm_joins each of two waits for the other's application, too.
     void let_in(member& m) {
-        if (self.settings.confirm_joins && !m.listed && self.lets_in(m)) {
-            m.has = 0; // so that it hears that it is
+        if (self.settings.confirm_joins || self.invited.is_stranger(m)) return end_wait(m);
+        consider(m);
+    }
+    void end_wait(member& m) {
+        if (!m.listed && self.lets_in(m)) {
+            m.has = 0; // so that it hears that it is let in
             self.say(m, kind::ping);
         }
         consider(m);
@@ -403,7 +423,7 @@ private:
     }
     bool may_come_in(const member& m) {
         if (self.lets_in(m)) return true;
-        if (self.judged.contains(m.known.name)) return false;
+        if (self.invited.keeps_out(m) || self.judged.contains(m.known.name)) return false;
         if (requested_.size() >= self.settings.max_members) requested_.clear();
         if (requested_.insert(m.known.name).second) self.tell(event_kind::join_requested, m);
         return false;
@@ -461,6 +481,7 @@ private:
                 if (live) detector.hear(self, *known, from.number, each.is);
             } else if (!live && greeted_.size() < max_greeted &&
                        greeted_.insert(std::string(each.address)).second) {
+                self.invited.invite(each.run);
                 self.links.follow_hint(each.address, from.key, now());
                 unmet_.on_greeting(self, each, known);
             }
@@ -470,6 +491,7 @@ private:
         search_.greet(self);
         silent_seeds_.report(self);
         unmet_.expire(self);
+        self.invited.prune(self.links.roster);
         containers::column<member*> old;
         self.links.roster.for_each([&](member& each) {
             if (!each.listed || each.live()) return;

@@ -20,7 +20,8 @@ namespace joinery::gossip::detail {
 /// State      the members whose paths are being tried.
 /// Invariant  silence says nothing of the path, so an outage lowers no limit. What was found is
 ///            doubted again: losses can look like a narrow path, and paths change.
-/// Cost       a ping of each size in a round; nothing while all arrives.
+/// Cost       a ping of each size in a round; nothing while all arrives. Under an overload, late
+///            datagrams look lost everywhere, so searches then begin several lags apart.
 /// Source     packetization layer path MTU discovery, RFC 8899.
 class path_search {
 public:
@@ -33,6 +34,8 @@ public:
     /// To be called when answers of the member are missing. It then tries the way back.
     void begin(this_member& self, member& to) {
         if (self.now() < to.next_search || self.leaving) return;
+        if (self.now() < last_begun_ + lags_apart * lag_) return;
+        last_begun_ = self.now();
         const duration timeout = (std::max)(self.settings.probe_timeout, 2 * to.known.round_trip);
         all_.push_back({.whom = to.number, .next_round = self.now() + timeout});
         to.next_search = never;
@@ -58,6 +61,7 @@ public:
         all_.erase(found);
     }
     void tick(this_member& self, const failure_detector& detector) {
+        lag_ = detector.lag();
         all_.erase_if([&](search& each) {
             if (self.now() < each.next_round) return false;
             member* to = self.find(each.whom);
@@ -85,6 +89,7 @@ private:
     static constexpr int pause = 5;                       ///< periods between two searches
     static constexpr int lossy_pause = 10;    ///< further ones on a path that is wide, but lossy
     static constexpr int widening_pause = 25; ///< further ones, unless datagrams get lost
+    static constexpr int lags_apart = 4;
 
     struct search {
         member_id whom = nobody;
@@ -129,6 +134,8 @@ private:
     }
 
     containers::column<search> all_;
+    time_point last_begun_{};
+    duration lag_{0}; ///< see overload::lag
 };
 
 } // namespace joinery::gossip::detail

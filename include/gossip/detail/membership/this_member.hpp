@@ -8,6 +8,7 @@
 #include "../../statistics.hpp"
 #include "../datagram/links.hpp"
 #include "../events.hpp"
+#include "invitations.hpp"
 #include "member_message.hpp"
 #include "witnessed_clock.hpp"
 
@@ -36,6 +37,7 @@ public:
                            wire::content_hash64(bytes_of(settings.name)))),
           events(settings.max_events),
           links(settings, chance),
+          invited(settings),
           version_(static_cast<std::uint32_t>(chance.next()) | 1U) {
         if (settings.name.empty() || settings.name.size() > max_text ||
             settings.address.size() > max_text || settings.zone.size() > max_text ||
@@ -49,6 +51,7 @@ public:
     random chance;
     detail::events events;
     detail::links links;
+    invitations invited;
     witnessed_clock clock;
     membership_statistics counts;
     std::uint64_t schema = 0; ///< of the state, for the others
@@ -154,8 +157,9 @@ public:
     }
     void hello(std::string_view address) { links.hello(address, now()); }
 
-    /// With confirm_joins: whether its application has let the member in.
+    /// Whether the member is invited and, with confirm_joins, the application has let it in.
     bool lets_in(const member& m) const {
+        if (invited.keeps_out(m)) return false;
         if (!settings.confirm_joins || m.listed || links.roster.live().empty()) return true;
         const auto at = judged.find(m.known.name);
         return at != judged.end() && at->second;

@@ -108,6 +108,13 @@ public:
     bool on_interval(std::uint64_t items, std::uint64_t given_up, std::size_t gaps) {
         return shortfall_.begin_interval(items, given_up, gaps);
     }
+    /// Once an interval; see overload::lag. Late items look lost, and comparisons would delay them
+    /// further. So a lag passes between two rounds of digests, and two between two repairs.
+    void on_lag(duration lag, time_point now) {
+        lag_ = lag;
+        skips_digests_ = now < last_digests_ + lag;
+        if (!skips_digests_) last_digests_ = now;
+    }
     void on_equal_roots(history& peer) {
         shortfall_.note_compared(peer.comparisons, true);
         peer.was_equal = peer.compared = true;
@@ -165,7 +172,7 @@ public:
     bool wants_spot_check(bool is_hot) const { return is_hot && shortfall_.is_check_due(); }
     /// Whether to send digests in this interval. They find a difference sooner than pings do.
     bool wants_digests(time_point now, bool is_hot) const {
-        return has_membership_ ? now < eager_until_ : is_hot;
+        return has_membership_ ? now < eager_until_ && !skips_digests_ : is_hot;
     }
 
     /// The caller has to do what this returns.
@@ -183,6 +190,7 @@ public:
         if (is_receiving(found.theirs) && found.their_entries < found.own_entries)
             return action::end_sessions;
         if (!is_repair_due(peer, found, now)) return action::wait;
+        last_repair_ = now;
         shortfall_.note_compared(peer.comparisons, false);
         peer.compared = true;
         peer.repairing.started(now, interval_, found.own.root, found.theirs.root);
@@ -247,7 +255,7 @@ private:
     }
     bool is_repair_due(history& peer, const difference& found, time_point now) const {
         if (!repairs_ || found.has_session || is_questioned_by(peer, now)) return false;
-        if (is_catching_up()) return false;
+        if (is_catching_up() || now < last_repair_ + 2 * lag_) return false;
         // Programs of two versions may differ for ever.
         if (!found.same_types && peer.repairing.vain_for(found.own.root, found.theirs.root) &&
             now < peer.repairing.next + versions_pause * interval_)
@@ -270,6 +278,9 @@ private:
     bool has_membership_;
     shortfall shortfall_;
     time_point eager_until_ = (time_point::min)();
+    duration lag_{0};
+    time_point last_digests_ = (time_point::min)(), last_repair_ = (time_point::min)();
+    bool skips_digests_ = false; ///< in this interval
     struct {
         member_id source = nobody;
         std::uint64_t reach = 0;

@@ -55,6 +55,7 @@ public:
         for (std::size_t node = 0; node < given_.nodes; ++node) {
             bytes_in_warmup_[node] = net_.bytes_sent(node);
             net_.engine(node).pace.turn = given_.turn;
+            net_.engine(node).pace.cost = given_.cost;
             limit_uplink(node, given_.uplink);
         }
     }
@@ -97,13 +98,13 @@ private:
         process* const running = at.running();
         const double amount = due.amount.value_or(0);
         switch (due.what) {
-            case verb::kill: return at.kill();
+            case verb::kill: return at.kill(now());
             case verb::leave:
                 if (running) running->leave(times(amount, 1s), now());
                 return;
             case verb::restart:
             case verb::replace:
-                at.kill();
+                at.kill(now());
                 if (due.what == verb::replace) at.wipe_disk();
                 if (due.amount) at.release_index = static_cast<std::size_t>(amount);
                 return start(node);

@@ -12,12 +12,11 @@
 #include <cstring>
 #include <deque>
 #include <random>
-#include <set>
 #include <type_traits>
 #include <utility>
 
 // The member of the release whose headers are on the include path. It must compile with every
-// commit from 0.5 on, so it uses only the public API.
+// commit from 0.9 on, so it uses only the public API.
 namespace gossip_matrix {
 
 namespace crdt = joinery::crdt;
@@ -56,14 +55,16 @@ public:
     explicit joinery_member(const member_setup& setup, const Arguments&... arguments)
         : node_(arguments...),
           files_(*setup.files),
+          on_member_(setup.on_member),
           is_causal_(setup.options.causal),
+          awaits_readiness_(is_replica || setup.options.catch_up),
           last_birth_(wall_ms(setup.now) * 1'000'000) {
         const auto report = [on_change = setup.on_change](const auto& change) {
             on_change(change.key, change.after ? write_of(*change.after) : 0);
         };
         watch_ = is_causal_ ? node_.watch(&maps::causal, report, {.initial = true})
                             : node_.watch(&maps::plain, report, {.initial = true});
-        if constexpr (requires { node_.catch_up(setup.expect); })
+        if constexpr (!is_replica)
             if (setup.options.catch_up) node_.catch_up(setup.expect);
     }
 
@@ -82,8 +83,11 @@ public:
     }
     void poll_events() override {
         while (const auto event = node_.poll_event()) {
-            if (event->kind == gossip::event_kind::handed_over) has_left_ = true;
-            count_false_deaths(*event);
+            using enum gossip::event_kind;
+            if (event->kind == handed_over) has_left_ = true;
+            if (event->kind == member_down) on_member_(event->name, false);
+            if (event->kind == member_up || event->kind == member_reborn)
+                on_member_(event->name, true);
             ++events_["event." + std::string(name_of(event->kind))];
         }
     }
@@ -128,10 +132,7 @@ public:
             return node_.acknowledged(tickets_.at(write), static_cast<gossip::by>(level));
         return true;
     }
-    bool caught_up() const override {
-        if constexpr (requires { node_.caught_up(); }) return node_.caught_up();
-        return true;
-    }
+    bool caught_up() const override { return !awaits_readiness_ || node_.caught_up(); }
 
     void leave(duration within) override {
         if (within > duration::zero()) return node_.leave(within);
@@ -145,9 +146,7 @@ public:
     void add_statistics(named_numbers& sums) const override {
         for (const auto& [name, count] : events_) sums[name] += count;
         const auto counts = node_.statistics();
-        // Not every release has every counter.
-#define JOINERY_ADD_COUNTER(name)                                                                  \
-    if constexpr (requires { counts.name; }) sums[#name] += static_cast<double>(counts.name)
+#define JOINERY_ADD_COUNTER(name) sums[#name] += static_cast<double>(counts.name)
         JOINERY_ADD_COUNTER(items_received);
         JOINERY_ADD_COUNTER(items_duplicate);
         JOINERY_ADD_COUNTER(items_by_tree);
@@ -174,18 +173,6 @@ public:
 private:
     static constexpr bool is_replica = std::is_same_v<Node, gossip::replica<maps>>;
 
-    /// A death was false if that very process is up again later.
-    void count_false_deaths(const gossip::event& event) {
-        const bool is_down = event.kind == gossip::event_kind::member_down;
-        if (!is_down && (event.kind != gossip::event_kind::member_up || dead_.empty())) return;
-        for (const auto& each : node_.members()) {
-            if (each.name != event.name) continue;
-            if (is_down && !each.live()) dead_.insert(each.id.value);
-            if (!is_down && each.live() && dead_.erase(each.id.value) != 0)
-                ++events_["false_deaths"];
-        }
-    }
-
     template <class Field, class Mutator>
     void update(write_id write, Field field, const Mutator& mutator) {
         const auto changes = [&](gossip::changes<maps>& change) { change(field, mutator); };
@@ -208,11 +195,12 @@ private:
 
     Node node_;
     disk& files_;
+    decltype(member_setup::on_member) on_member_;
     bool is_causal_;
+    bool awaits_readiness_;
     bool has_left_ = false;
     std::uint64_t last_birth_;
     named_numbers events_;
-    std::set<std::uint64_t> dead_; ///< replica ids
     gossip::watch_handle watch_;
     std::deque<gossip::store_request> stores_;
     std::map<write_id, gossip::ticket> tickets_;
@@ -237,18 +225,15 @@ inline gossip::identity identity_of(const member_setup& setup, std::mt19937_64& 
     return identity;
 }
 
-template <class Config>
-void configure(Config& config, const member_options& given) {
+inline void configure(gossip::config& config, const member_options& given) {
     config.interval = given.interval;
     config.fanout = given.fanout.value_or(config.fanout);
     config.relay_bytes = given.relay_bytes.value_or(config.relay_bytes);
     config.push_bytes = given.push_bytes.value_or(config.push_bytes);
     config.bulk_bytes = given.bulk_bytes.value_or(config.bulk_bytes);
     config.max_datagram = given.max_datagram.value_or(config.max_datagram);
-    if constexpr (requires { config.spanning_tree; })
-        config.spanning_tree = given.spanning_tree.value_or(config.spanning_tree);
-    if constexpr (requires { config.compression; })
-        config.compression = given.compression.value_or(config.compression);
+    config.spanning_tree = given.spanning_tree.value_or(config.spanning_tree);
+    config.compression = given.compression.value_or(config.compression);
 }
 
 inline std::unique_ptr<member> make_member(const member_setup& setup) {

@@ -21,10 +21,11 @@ struct view {
     duration started{};
     bool is_running = true;
     bool is_ready = false;
-    bool was_killed = false;
+    std::optional<duration> killed = {};
     std::vector<entry> entries = {};     ///< by key
     std::set<write_id> cancelled = {};   ///< the values that it had when their keys went
     std::vector<write_id> required = {}; ///< by key: what it must have when it turns ready
+    std::map<std::size_t, const view*> peers = {}; ///< by node: the runs that it takes for live
 
     entry of(key_id key) const { return key < entries.size() ? entries[key] : entry{}; }
 };
@@ -41,13 +42,16 @@ public:
           is_causal_(members.causal),
           checks_readiness_(members.replica || members.catch_up) {
         for (const std::string& name : violations) into.totals[name] = 0;
-        into.totals["unsent"] = 0;
+        for (const char* name : {"unsent", "false_deaths", "last_false_death"})
+            into.totals[name] = 0;
     }
 
     /// It lives as long as the ledger.
     view& add_view(view initial) {
         if (checks_readiness_) initial.required = common_writes();
-        return views_.emplace_back(std::move(initial));
+        view& added = views_.emplace_back(std::move(initial));
+        latest_[added.node] = &added;
+        return added;
     }
     std::size_t view_count() const { return views_.size(); }
     void impair(std::size_t node) { impaired_.insert(node); }
@@ -101,6 +105,23 @@ public:
     }
     void on_left(duration taken) { leave_.add(taken); }
 
+    void on_up(view& at, std::size_t node) { at.peers[node] = latest_.at(node); }
+    void on_down(view& at, std::size_t node, duration now) {
+        const auto dead = at.peers.extract(node);
+        if (dead.empty()) return;
+        if (const auto& killed = dead.mapped()->killed) return detect_.add(now - *killed);
+        if (!dead.mapped()->is_running || now < begin_) return;
+        ++result_.totals["false_deaths"];
+        result_.totals["last_false_death"] = in_ms(now - begin_);
+    }
+    /// Calls f(when it was killed) for each member that takes a killed one for live, unless that
+    /// has been started again.
+    void for_each_unnoticed_kill(const std::function<void(duration)>& f) const {
+        for (const view& each : views_)
+            for (const auto& [node, peer] : each.peers)
+                if (each.is_running && peer->killed && peer == latest_.at(node)) f(*peer->killed);
+    }
+
     /// Compares what the members that still run show with the last write of each key.
     void close(const std::vector<const view*>& running) {
         for (key_id key = 1; key <= last_key(); ++key) {
@@ -108,7 +129,7 @@ public:
             const write_id expected = last.removes ? 0 : last_writes_[key];
             const auto agrees = [&](const view* each) { return each->of(key).shown == expected; };
             if (std::ranges::all_of(running, agrees)) continue;
-            if (last.by->was_killed && !last.is_acknowledged)
+            if (last.by->killed && !last.is_acknowledged)
                 ++result_.totals["unsent"];
             else
                 ++result_.totals[last.removes ? "undead" : "lost"];
@@ -174,11 +195,13 @@ private:
     histogram& ack_ = result_.latencies["ack"];
     histogram& ready_ = result_.latencies["ready"];
     histogram& leave_ = result_.latencies["leave"];
+    histogram& detect_ = result_.latencies["detect"];
 
     duration begin_;
     bool is_causal_;
     bool checks_readiness_;
     std::deque<view> views_;
+    std::map<std::size_t, const view*> latest_; // by node
     std::set<std::size_t> impaired_, muted_;
     std::vector<write> writes_ = std::vector<write>(1);            // by id
     std::vector<write_id> last_writes_ = std::vector<write_id>(1); // by key

@@ -9,9 +9,6 @@
 
 namespace gossip_matrix {
 
-inline std::string address_of(std::size_t node) { return 'n' + std::to_string(node); }
-inline std::size_t node_at(const std::string& address) { return std::stoul(address.substr(1)); }
-
 /// What a machine has sent, with IP and UDP.
 struct traffic {
     double datagrams = 0;
@@ -34,7 +31,7 @@ public:
     traffic sent;
 
     machine(std::size_t node, const options& given, ledger& history)
-        : pace{given.disk_time, 0ms},
+        : pace{given.disk_time, 0ms, 0ms},
           node_(node),
           given_(given),
           history_(history),
@@ -61,9 +58,9 @@ public:
         setup.files = files_.get();
         process_ = std::make_unique<process>(make, setup, given_, history_, self);
     }
-    void kill() {
+    void kill(duration now) {
         if (!process_) return;
-        process_->mark_killed();
+        process_->mark_killed(now);
         end_process();
     }
     void wipe_disk() { files_->clear(); }

@@ -31,11 +31,11 @@ struct stored_file {
 };
 using disk = std::map<std::string, stored_file>;
 
-/// What is unset keeps the release's default. A release ignores a setting that it does not have.
+/// What is unset keeps the release's default.
 struct member_options {
     bool replica = false;  ///< a gossip::replica, and not a gossip::engine
     bool causal = false;   ///< an or_map of mv_registers, and not an lww_map
-    bool catch_up = false; ///< an engine calls catch_up(), as a replica always does
+    bool catch_up = false; ///< an engine waits for all members, as a replica always does
     duration interval = std::chrono::milliseconds(200);
     std::optional<std::size_t> relay_bytes = {}, push_bytes = {}, bulk_bytes = {};
     std::optional<std::size_t> max_datagram = {};
@@ -54,6 +54,8 @@ struct member_setup {
     disk* files = nullptr; ///< outlives the member
     /// The key now shows the value of this write, or none.
     std::function<void(key_id, write_id)> on_change;
+    /// The member of this name has come up, or has been declared dead.
+    std::function<void(const std::string&, bool is_up)> on_member;
 };
 
 struct outgoing {
@@ -69,7 +71,7 @@ public:
     virtual void tick(duration now) = 0;
     virtual duration next_deadline() const = 0;
     virtual std::optional<outgoing> poll_outgoing(std::span<std::byte> buffer) = 0;
-    /// Takes all events, and calls `on_change`.
+    /// Takes all events, and calls `on_change` and `on_member`.
     virtual void poll_events() = 0;
 
     /// Whether it has begun another write to the disk.

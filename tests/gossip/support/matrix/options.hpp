@@ -63,6 +63,7 @@ struct options {
     duration disk_time = 2ms;  ///< of a write; a scene calls it `disk`
     duration turn = 0ms;       ///< between two turns of a member's loop, on average
     double cpu = 0;            ///< microseconds for each kB that a member receives or writes
+    duration cost = 0ms;       ///< of CPU time for each datagram that a member receives or sends
     std::size_t socket = 2000; ///< datagrams that can wait for a turn
 
     std::size_t zone_of(std::size_t node) const {
@@ -157,6 +158,7 @@ inline void set_option(options& all, const std::string& name, const std::string&
         {"disk", [&] { all.disk_time = time(1ms); }},
         {"turn", [&] { all.turn = time(1ms); }},
         {"cpu", [&] { all.cpu = parse_number(value); }},
+        {"cost", [&] { all.cost = time(1ms); }},
         {"socket", [&] { all.socket = parse_count(value, 1); }}};
     const auto setter = setters.find(name);
     if (setter == setters.end()) throw bad_scene("there is no option \"" + name + '"');

@@ -37,7 +37,9 @@ public:
         std::vector<const view*> views;
         for (const process* each : cluster_.processes()) views.push_back(&each->shown());
         history_.close(views);
-        return std::move(result_);
+        result measured = result_;
+        measured.latencies["detect"] = await_detection();
+        return measured;
     }
 
 private:
@@ -83,6 +85,19 @@ private:
             digests.insert(each->node().digest());
         }
         return digests.size() <= 1;
+    }
+
+    /// Returns the times until kills were noticed. One that never is counts until the timeout.
+    histogram await_detection() {
+        const auto is_pending = [&] {
+            bool is_any = false;
+            history_.for_each_unnoticed_kill([&](duration) { is_any = true; });
+            return is_any;
+        };
+        while (is_pending() && now() < end_ + given_.timeout) run_until(now() + 100ms);
+        histogram detect = result_.latencies["detect"];
+        history_.for_each_unnoticed_kill([&](duration killed) { detect.add(now() - killed); });
+        return detect;
     }
 
     void count_traffic() {
