@@ -119,8 +119,8 @@ TEST_CASE("events that nobody takes make room for later ones and are counted") {
     for (std::size_t node = 1; node < 4; ++node)
         net.add(address_of(node), engine(alone_config(node, 4), node));
     net.run_for(5s);
-    CHECK(std::as_const(net).engine(0).statistics().dropped_events == 1);
-    CHECK(count_of_events(net.engine(0), event_kind::member_up) == 2);
+    CHECK(std::as_const(net).engine(0).statistics().dropped_events == 2);
+    CHECK(count_of_events(net.engine(0), event_kind::member_up) == 1); // the other is caught_up
 }
 
 TEST_CASE("what an engine cannot work with is refused when it is made") {

@@ -23,7 +23,8 @@ public:
     explicit lies(std::uint64_t seed) : at(settings(seed), 3), chance_(seed) {}
 
     void step() {
-        for (std::uint64_t n = below(4) == 0 ? below(6) : 0; n > 0; --n) at.write(text());
+        for (std::uint64_t n = below(4) == 0 ? below(6) : 0; n > 0; --n)
+            at.write(text().substr(0, 2000)); // below max_blob
         for (std::uint64_t n = 1 + below(3); n > 0; --n) lie(below(3));
         at.listen();
         if (below(3) == 0) at.run_for(10ms * static_cast<int>(amount(100)));
@@ -167,7 +168,7 @@ TEST_CASE("an engine keeps its caps among members that lie, and answers as recor
         run.note_counters();
         all = wire::mix(all, run.trace);
     }
-    CHECK_MESSAGE(all == 6361840131612539317U, "see Recorded runs in tests/README.md");
+    CHECK_MESSAGE(all == 17113060192505256183U, "see Recorded runs in tests/README.md");
 }
 
 } // namespace liar_test
