@@ -95,7 +95,11 @@ private:
         const std::size_t live = core.peers.members.live_count();
         steady_ = std::exchange(live_, live) < live ? 0 : steady_ + 1;
         heard_.erase_if([&](const auto& each) { return core.peers.find(each.first) == nullptr; });
-        if (live != 0) core.peers.report(incident::waiting);
+        // Among new members nothing is missing, so digests only look for a better witness.
+        if (had_ == rank::blank && best() == rank::blank)
+            core.peers.schedule.send_digests_once(core.peers.now());
+        else if (live != 0)
+            core.peers.report(incident::waiting);
         accept_shared_stamps(core);
         count_vain_repairs(core.peers);
         if (comparison_) {

@@ -170,6 +170,10 @@ public:
 
     /// Whether to compare with one random member in this interval, for a loss without a trace.
     bool wants_spot_check(bool is_hot) const { return is_hot && shortfall_.is_check_due(); }
+    /// Makes wants_digests true for the next interval.
+    void send_digests_once(time_point now) {
+        eager_until_ = (std::max)(eager_until_, now + interval_ + interval_ / 2);
+    }
     /// Whether to send digests in this interval. They find a difference sooner than pings do.
     bool wants_digests(time_point now, bool is_hot) const {
         return has_membership_ ? now < eager_until_ && !skips_digests_ : is_hot;
