@@ -42,7 +42,9 @@ public:
         : db_(db),
           prefix_(std::move(prefix)),
           options_(options),
-          idle_(std::make_shared<detail::idle_writers>(options.remembered_keys)) {}
+          idle_(std::make_shared<detail::idle_writers>(options.remembered_keys)) {
+        crdt::detail::require_empty_start<T>();
+    }
     records(const records&) = default;
 
     /// T{} if the key is absent. Throws records_error.

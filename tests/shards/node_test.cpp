@@ -67,6 +67,14 @@ TEST_CASE("options out of range, or other than those of the files, are refused b
     CHECK_THROWS_AS(all[0].accept_loss(4, [](const write_result&) {}), std::out_of_range);
 }
 
+struct preset_account {
+    joinery::crdt::g_counter visits = joinery::crdt::g_counter().increment({1});
+};
+
+TEST_CASE("a state with an initial value is refused") {
+    CHECK_THROWS_AS(shards::detail::typed_schema<preset_account>(), std::invalid_argument);
+}
+
 TEST_CASE("two starts from an identity without entropy write under different ids") {
     gossip::identity who;
     who.name = "anna";

@@ -92,6 +92,8 @@ struct typed_fold final : fold {
 template <class State, class... Operation>
 class typed_schema final : public schema {
 public:
+    typed_schema() { crdt::detail::require_empty_start<State>(); }
+
     std::unique_ptr<value> bottom() const override {
         return std::make_unique<typed_value<State>>();
     }

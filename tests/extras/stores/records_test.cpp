@@ -54,6 +54,14 @@ std::optional<cause> refusal_of(const std::function<void()>& call) {
 
 } // namespace
 
+struct preset_cart {
+    crdt::g_counter visits = crdt::g_counter().increment({1});
+};
+
+TEST_CASE_FIXTURE(world, "records: a state with an initial value is refused") {
+    CHECK_THROWS_AS(extras::records<preset_cart>(db, "c/"), std::invalid_argument);
+}
+
 TEST_CASE_FIXTURE(world, "records: the forms of an update") {
     CHECK(mine.read("a") == cart{});
     mine.update("a", [](cart&, auto) {});
