@@ -49,10 +49,6 @@ struct simulated_disk {
 };
 inline simulated_disk disk;
 
-inline bool has_clean_save_of(const std::vector<std::byte>& state) {
-    return disk.file.state == state && disk.lease && disk.lease->clean;
-}
-
 #if __has_include("lease_examples.inc")
 state_file example_1::load_file() { return disk.file; }
 std::optional<crdt::lease> example_1::load_lease() { return disk.lease; }

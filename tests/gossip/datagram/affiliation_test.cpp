@@ -133,7 +133,7 @@ TEST_CASE("a renamed state opens its folder, and merges with members of the old 
 TEST_CASE("repair goes on while the label and the secret are changed together") {
     const auto configure = [](gossip::config& settings, std::size_t round) {
         settings.relay_bytes = 100; // so that repair must bring the state
-        settings.incarnation = round;
+        settings.incarnation = round + 1;
         settings.secret = {round == 0 ? std::byte{1} : std::byte{2}};
         if (round != 0) label(settings, {"live", round == 1 ? "joinery" : ""});
         if (round == 1) settings.accepted_secrets = {{std::byte{1}}};

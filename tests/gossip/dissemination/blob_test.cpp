@@ -94,7 +94,8 @@ TEST_CASE("an item above max_blob is told and holds nothing else up") {
     network net = engines_of(3, 20'000, testing::faults{});
     net.run_for(2s);
     net.partition({{0}, {1, 2}});
-    write_long_motto(net.engine(0), 1U << 16U, text_of(50'000));
+    CHECK_THROWS_AS(write_long_motto(net.engine(0), 1U << 16U, text_of(50'000)),
+                    gossip::value_too_large);
     net.heal();
     CHECK(told_too_large(net.engine(0)));
     for (std::uint32_t each = 0; each < 100; ++each) {

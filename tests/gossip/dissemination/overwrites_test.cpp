@@ -160,12 +160,13 @@ TEST_CASE("updates of two fields stay whole in batches, and while repair runs be
 TEST_CASE("beside a value above max_blob, peers keep the old one and get the other keys") {
     pair both({.max_blob = 4000});
     const auto old = both.peer().active.find("0")->value();
-    both.update([&](routes& all, crdt::replica_id self) {
+    const auto write_all = [&](routes& all, crdt::replica_id self) {
         routes delta;
         for (std::size_t key = 0; key < pair::keys; ++key)
             delta.active.merge(both.assign(all.active, self, key, key == 0 ? 9000 : 2000));
         return delta;
-    });
+    };
+    CHECK_THROWS_AS(both.update(write_all), gossip::value_too_large);
     both.net.run_for(60s);
     for (const auto& [key, value] : both.peer().active)
         CHECK(value.value() ==

@@ -96,6 +96,7 @@ std::string long_name(std::size_t node) {
 template <class Config, class Naming>
 Config config_of(std::size_t node, Naming&& name_of) {
     Config made;
+    made.incarnation = 1;
     made.trusts_transport = true;
     made.name = made.address = name_of(node);
     for (std::size_t seed = 0; seed < 3; ++seed) made.seeds.push_back(name_of(seed));

@@ -65,6 +65,7 @@ TEST_CASE("dissemination alone brings updates, and not what a snapshot has") {
     CHECK(all.all_have(1));
     engine copy = all.net.engine(0);
     copy.update([](auto& state, auto self) { return state.increment(self); });
+    all.net.engine(0).catch_up(1); // catching up would compare the states
     all.net.engine(0).restore(copy.snapshot(), 2);
     all.net.run_for(30s);
     CHECK(all.all_have(1));

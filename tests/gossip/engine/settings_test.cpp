@@ -167,10 +167,11 @@ TEST_CASE("what one engine counts as sent the other one counts as received") {
     gossip_test::wires<engine> net;
     std::size_t datagrams = 0, bytes = 0;
     for (const std::string name : {"a", "b"}) {
-        gossip::config settings;
+        gossip::config settings{.incarnation = 1};
         settings.name = settings.address = name;
         settings.seeds = {"a", "b"};
         net.nodes.emplace(name, engine(settings, static_cast<unsigned char>(name[0])));
+        net.nodes.at(name).catch_up(1); // otherwise a repair may bring an update before its item
     }
     net.passes = [&](const auto& from, const auto&, std::size_t size) {
         datagrams += from == "a" ? 1U : 0U;

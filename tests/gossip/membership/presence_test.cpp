@@ -309,7 +309,7 @@ TEST_CASE("a timeout that is not positive is refused") {
 
 TEST_CASE("an entry that is too large is refused, and nothing changes") {
     engine it = alone();
-    CHECK_THROWS_AS(it.put(&chat::online, std::string(600'000, 'k'), 1), gossip::value_too_large);
+    CHECK_THROWS_AS(it.put(&chat::online, std::string(9'000'000, 'k'), 1), gossip::value_too_large);
     it.tick({});
     CHECK(it.state() == chat{});
 }

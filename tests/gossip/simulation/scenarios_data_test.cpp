@@ -223,7 +223,7 @@ TEST_CASE("a delta above a datagram is put together, one above the cap is refuse
     for_seeds([](std::uint64_t seed) {
         network net = settled(4, seed);
         add(net, 0, std::string(40'000, 'x'));
-        add(net, 0, std::string(2'000'000, 'y'));
+        CHECK_THROWS_AS(add(net, 0, std::string(17'000'000, 'y')), gossip::value_too_large);
         add(net, 0, "small");
         CHECK(net.run_until(
             [&] {
