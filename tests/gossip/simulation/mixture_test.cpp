@@ -245,7 +245,7 @@ TEST_CASE("engines replay the recorded datagrams and counters") {
         run.pass(10s);
         all = wire::mix(all, run.trace());
     }
-    CHECK_MESSAGE(all == 16968116086563212108U, "see Recorded runs in tests/README.md");
+    CHECK_MESSAGE(all == 3897536623268813450U, "see Recorded runs in tests/README.md");
 }
 
 TEST_CASE("a busy cluster in three zones with small caps agrees, and replays as recorded") {
@@ -269,7 +269,7 @@ TEST_CASE("a busy cluster in three zones with small caps agrees, and replays as 
         net.run_for(step % 20 == 0 ? 2s : 5ms);
     }
     CHECK(net.run_until([&] { return are_equal(net); }, 120s, 1s));
-    CHECK_MESSAGE(net.trace() == 16315707318857189073U, "see Recorded runs in tests/README.md");
+    CHECK_MESSAGE(net.trace() == 1745893013237663056U, "see Recorded runs in tests/README.md");
 }
 
 } // namespace mixture_test
