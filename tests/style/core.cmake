@@ -33,6 +33,8 @@ while(waiting)
     cmake_path(SET own NORMALIZE "./${folder}/${path}")
     if(include MATCHES "include *\"" AND EXISTS "${root}/${own}")
       list(APPEND waiting "${own}")
+    elseif(header STREQUAL "wire/random_seed.hpp" AND path MATCHES "^(sys/random|unistd)[.]h$")
+      # for getentropy, the core's one call to the system
     elseif(NOT path MATCHES "^(${allowed})$" OR path MATCHES "^(${refused})$")
       string(APPEND wrong "${header} is part of the core and includes <${path}>\n")
     endif()
