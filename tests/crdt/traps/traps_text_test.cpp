@@ -417,8 +417,8 @@ TEST_CASE("the changes that a merge tells make the new text of the old one") {
         edit(one, a);
         edit(two, b);
         std::string shown = one.value();
-        one.merge(two,
-                  [&](const crdt::splice& s) { shown.replace(s.offset, s.erased, s.inserted); });
+        one.merge<crdt::code_points>(
+            two, [&](const crdt::splice& s) { shown.replace(s.offset, s.erased, s.inserted); });
         CHECK(shown == one.value());
         CHECK_FALSE(one.merge<crdt::code_points>(
             two, [](const crdt::splice&) { FAIL("nothing changes"); }));
