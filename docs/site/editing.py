@@ -11,6 +11,7 @@ from api import Header, Member, Type
 
 # What a CRDT has for the library. crdt/entries.hpp and docs/internals/engine.md describe these.
 HOOKS = set("""
+    follow_clock was_expire_called
     answer cancelled causal changes context_part explains extend_delta fields_of find_overruling
     footprint for_each_entry fragment has_floor held locates map_values max_stamp merge_made
     merge_moved next_piece own_entries read removes renamed rewind_stamps spelled split

@@ -84,6 +84,13 @@ public:
     /// horizon was there already. Throws std::out_of_range from 2^48 on: a stamp given by mistake
     /// would empty the map for good.
     expiring_map expire(replica_id, std::uint64_t now_ms) {
+        was_expire_called_ = true;
+        return follow_clock(now_ms);
+    }
+    /// For an engine, which expires a map until the program does so itself. was_expire_called is no
+    /// part of the value.
+    bool was_expire_called() const { return was_expire_called_; }
+    expiring_map follow_clock(std::uint64_t now_ms) {
         if (now_ms > detail::last_ms)
             throw std::out_of_range("expiring_map::expire takes milliseconds, not a stamp");
         expiring_map delta;
@@ -340,6 +347,7 @@ private:
     // No part of the value: the keys that the expire of this delta has dropped, for an index.
     containers::column<detail::chunk_slot<K>> dropped_;
     bool knows_dropped_ = false;
+    bool was_expire_called_ = false;
 };
 
 } // namespace joinery::crdt

@@ -109,6 +109,34 @@ TEST_CASE("a map is left to a program that expires it, or that has turned expiry
     }
 }
 
+TEST_CASE("a program's expire stops it even if the horizon is further already") {
+    engine anna = start(0);
+    anna.observe_wall(today_ms);
+    put(anna, 1, today_ms);
+    anna.observe_wall(today_ms + 40'000);
+    REQUIRE(anna.state().tokens.horizon() == today_ms + 40'000);
+    anna.update(&service::tokens, [](auto& map, auto me) { return map.expire(me, today_ms); });
+    anna.observe_wall(today_ms + day_ms);
+    CHECK(anna.state().tokens.size() == 1);
+}
+
+TEST_CASE("after a restart, a program that has expired a map has a minute to go on with that") {
+    const auto expire_late = [](auto& map, auto me) { return map.expire(me, today_ms - day_ms); };
+    engine before = start(0);
+    before.update(&service::tokens, expire_late);
+    put(before, 1, today_ms - 2 * hour_ms);
+    for (const bool goes_on : {true, false}) {
+        engine anna = start(0);
+        anna.restore(before.snapshot(), 2);
+        anna.observe_wall(today_ms);
+        put(anna, 2, today_ms);
+        anna.observe_wall(today_ms + 30'000);
+        if (goes_on) anna.update(&service::tokens, expire_late);
+        anna.observe_wall(today_ms + 60'000);
+        CHECK(anna.state().tokens.contains(1) == goes_on);
+    }
+}
+
 TEST_CASE("a snapshot says which fields follow the wall clock, and a load starts no other") {
     engine anna = start(0, 1, /*auto_expire=*/false);
     put_event(anna, 1, today_ms - day_ms);

@@ -64,7 +64,9 @@ public:
         for_each([&](field& its, auto get) {
             its.seen = get(state).max_stamp();
             its.is_running = !its.is_manual && std::ranges::contains(running, its.id);
+            its.was_manual = !its.is_running && get(state).horizon() != 0;
         });
+        first_wall_ms_ = 0;
     }
 
     /// Marks an update while it lives, so that none begins inside of it.
@@ -122,7 +124,8 @@ private:
         std::uint64_t id = 0; ///< a hash of the names that lead to it
         crdt::stamp_t seen = 0;
         bool is_running = false;
-        bool is_manual = false; ///< the program has called expire in this run
+        bool is_manual = false;  ///< the program has called expire in this run
+        bool was_manual = false; ///< it did so before the state was stored
     };
 
     /// Calls f(field, get) for each field, where get(state) is its map.
@@ -147,10 +150,15 @@ private:
     // A new stamp has come at some time between the former wall time and this one.
     void start_fields(const State& state, std::uint64_t wall_ms, std::uint64_t near_ms) {
         const std::uint64_t former_ms = std::exchange(wall_ms_, wall_ms);
+        if (first_wall_ms_ == 0) first_wall_ms_ = wall_ms;
         const auto is_near = [near_ms](std::uint64_t a, std::uint64_t b) {
             return (std::max)(a, b) - (std::min)(a, b) <= near_ms;
         };
         for_each([&](field& its, auto get) {
+            if (get(state).was_expire_called()) {
+                its.is_manual = true;
+                its.is_running = false;
+            }
             const crdt::stamp_t stamp = get(state).max_stamp();
             if (std::exchange(its.seen, stamp) == stamp || its.is_manual) return;
             const std::uint64_t ms = stamp >> 16U;
@@ -165,11 +173,13 @@ private:
         for_each([&](const field& its, auto get) {
             const auto& map = get(member.state());
             if (!its.is_running || horizon_ms <= map.horizon()) return;
+            // The program may still have its loop, and gets time to show that.
+            if (its.was_manual && horizon_ms < first_wall_ms_ + near_ms) return;
             const bool is_lagging = horizon_ms > (map.max_stamp() >> 16U) + near_ms / 2;
             if (!map.has_expired(horizon_ms) && (map.empty() || !is_lagging)) return;
             update_state(member, [&](State& state) {
                 State delta{};
-                get(delta) = get(state).expire({}, horizon_ms);
+                get(delta) = get(state).follow_clock(horizon_ms);
                 return delta;
             });
         });
@@ -182,7 +192,8 @@ private:
 
     std::array<field, field_count> fields_{};
     std::uint64_t wall_ms_ = 0;
-    std::uint64_t expired_ms_ = 0; ///< the latest horizon that was tried
+    std::uint64_t first_wall_ms_ = 0; ///< since the state was loaded
+    std::uint64_t expired_ms_ = 0;    ///< the latest horizon that was tried
     unsigned open_updates_ = 0;
     bool is_expiring_ = false;
 };
