@@ -40,7 +40,7 @@ public:
     template <std::predicate<const State&> Accept = detail::accept_all>
     bool receive(std::span<const std::byte> reply, Accept&& accept = {}) {
         auto& port = document_->port_;
-        const auto adopt = [&](std::uint64_t id) { port.known_servers.adopted = id; };
+        const auto adopt = [&](std::uint64_t id) { port.known_servers.adopt(id); };
         const bool is_taken = client_.receive(port, reply, detail::untyped<State>(accept), adopt);
         document_->call_watches();
         return is_taken;

@@ -5,9 +5,12 @@
 #include <doctest/doctest.h>
 
 #include <algorithm>
+#include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace server_id_test {
 
@@ -49,6 +52,21 @@ app written_by(std::uint64_t first_id, std::uint64_t count, app from = {}) {
 }
 bool has_text(const bytes& message, std::string_view text) {
     return !std::ranges::search(message, std::as_bytes(std::span(text))).empty();
+}
+/// Each document syncs with the next one. All of them answer before any of them gets its reply.
+void sync_at_once(std::vector<document>& ring) {
+    std::deque<document::session> sessions;
+    for (document& each : ring) sessions.push_back(each.sync());
+    const auto is_running = [](const document::session& each) { return each.status() == running; };
+    while (std::ranges::any_of(sessions, is_running)) {
+        std::vector<bytes> replies(ring.size());
+        for (std::size_t i = 0; i < ring.size(); ++i)
+            if (const auto request = sessions[i].request())
+                replies[i] = ring[(i + 1) % ring.size()].answer(*request);
+        for (std::size_t i = 0; i < ring.size(); ++i)
+            if (!replies[i].empty()) sessions[i].receive(replies[i]);
+    }
+    for (const document::session& each : sessions) CHECK(each.status() == done);
 }
 
 TEST_CASE_FIXTURE(accounts, "a device sends nothing to another account (rules D17, D18, Y15)") {
@@ -106,9 +124,32 @@ TEST_CASE_FIXTURE(accounts, "live messages stay within their account (rule Y15)"
 
     CHECK(status_at(annas, from_anna) == done);
     CHECK(status_at(phone, annas.message(put(annas, "notice"))) == done);
-    CHECK(status_at(unsynced, from_anna) == done);
     CHECK(status_at(annas, unsynced.message(put(unsynced, "first words"))) == done);
     CHECK(unsynced.server_id() == 0);
+}
+
+TEST_CASE_FIXTURE(accounts, "an account refuses live messages before its first sync (rule Y15)") {
+    SUBCASE("if it is new") {}
+    SUBCASE("if it is from 0.9") { berts = open(berts_place = place_of_0_9(berts.state())); }
+    const bytes from_anna = phone.message(put(phone, "Anna's secret"));
+    CHECK(gossip::reply_status(berts.answer(from_anna)) == mismatch);
+    check_apart();
+}
+
+TEST_CASE("documents that never sync exchange live messages") {
+    memory_place phone_place, laptop_place;
+    document phone = open(phone_place), laptop = open(laptop_place);
+    gossip::document<app> tab;
+    for (const bytes& message :
+         {phone.message(put(phone, "phone")), laptop.message(put(laptop, "laptop")),
+          tab.message(tab.update(&app::notes, writing("tab", "text")))}) {
+        phone.answer(message);
+        laptop.answer(message);
+        tab.answer(message);
+    }
+    CHECK(tab.state().notes.size() == 3);
+    CHECK(phone.state() == tab.state());
+    CHECK(laptop.state() == tab.state());
 }
 
 TEST_CASE_FIXTURE(accounts, "a plain document keeps to its server, and can be given its id") {
@@ -189,6 +230,7 @@ TEST_CASE_FIXTURE(accounts, "a backup from before a server's first sync has its 
     put(laptop, "later");
     sync_with(laptop, berts);
     berts = open(berts_place = backup);
+    CHECK(gossip::reply_status(berts.answer(laptop.message(put(laptop, "live")))) == done);
     CHECK(sync_with(laptop, berts).status == done);
     CHECK(berts.state() == laptop.state());
 }
@@ -258,13 +300,64 @@ TEST_CASE_FIXTURE(accounts, "documents that both serve and sync come to share on
     check_apart();
 }
 
+TEST_CASE("peers whose first syncs cross come to share one id (rule Y16)") {
+    for (const std::size_t count : {2U, 2U, 2U, 3U, 3U, 5U}) {
+        CAPTURE(count);
+        std::vector<memory_place> places(count);
+        std::vector<document> ring;
+        ring.reserve(count);
+        for (memory_place& place : places) ring.push_back(open(place));
+        for (std::size_t round = 0; round < count; ++round) {
+            for (document& each : ring) put(each, "note");
+            sync_at_once(ring);
+        }
+        for (document& each : ring) {
+            CHECK(sync_with(each, ring.front()).status == done);
+            CHECK(each.server_id() == ring.front().server_id());
+        }
+    }
+}
+
+TEST_CASE_FIXTURE(accounts, "clients follow a device through each change of its id (rule Y16)") {
+    memory_place watch_place, cloud_place;
+    document watch = open(watch_place), cloud = open(cloud_place);
+    sync_with(watch, phone);
+    sync_with(annas, cloud);
+    sync_with(phone, annas);
+    phone = open(phone_place);
+    CHECK(gossip::reply_status(phone.answer(watch.message(put(watch, "live")))) == done);
+    CHECK(sync_with(watch, phone).status == done);
+    CHECK(watch.server_id() == cloud.server_id());
+}
+
+TEST_CASE_FIXTURE(accounts, "a server that keeps changing its id cannot bloat a record") {
+    std::vector<std::size_t> sizes;
+    detail::sync_reply reply;
+    reply.capabilities = detail::sync_capability::server_id;
+    for (std::uint64_t id = 1; id <= 40; ++id) {
+        reply.server.former = phone.server_id();
+        reply.server.id = id;
+        phone = open(phone_place); // so that the next write compacts
+        sync_through(phone, [&](const bytes&) { return detail::encode_sync_message(reply); });
+        REQUIRE(phone.server_id() == id);
+        sizes.push_back(phone_place.records.at("document").size());
+    }
+    CHECK(sizes.back() == sizes[30]);
+}
+
 TEST_CASE_FIXTURE(accounts, "clients do not follow a document that forgets its server") {
     memory_place place;
     document cloud = open(place);
-    sync_with(annas, cloud);
+    SUBCASE("if it has one") { sync_with(annas, cloud); }
+    SUBCASE("if it has only served") {}
+    SUBCASE("if it is from 0.9") { annas = open(annas_place = place_of_0_9(annas.state())); }
     annas.forget_server();
+    CHECK(annas.server_id() == 0);
     CHECK(sync_with(annas, berts).status == done);
+    put(phone, "Anna's secret");
     CHECK(sync_with(phone, annas).status == mismatch);
+    CHECK_FALSE(annas.state().notes.contains("Anna's secret"));
+    CHECK_FALSE(phone.state().notes.contains("Bert's list"));
 }
 
 TEST_CASE_FIXTURE(accounts, "a server that refuses its own id cannot keep a session going") {

@@ -143,13 +143,14 @@ public:
     }
     void adopt_server(std::uint64_t id) {
         server_ids next = port().servers();
-        next.adopted = id;
+        next.adopt(id);
         store_servers(std::move(next));
     }
     void forget_server() {
-        if (port().servers().adopted == 0) return;
+        if (!port().uses_server_ids()) return;
+        // Its clients would follow it to any server by a former id, or by the origin.
         server_ids next;
-        next.own = new_server_id(draw()); // or clients with the old one would follow to any server
+        next.own = new_server_id(draw());
         store_servers(std::move(next));
     }
 

@@ -106,7 +106,7 @@ private:
         if ((request.capabilities & sync_capability::server_id) != 0 && local.current() != 0) {
             reply.capabilities = sync_capability::server_id;
             reply.server.id = local.current();
-            reply.server.former = local.former();
+            reply.server.former = local.former_for(request.capabilities);
         }
         if (local.admits(request.capabilities)) return;
         reply.server.origin = local.origin;

@@ -57,7 +57,9 @@ inline server_verdict check_server(const sync_port& port, const sync_reply& repl
     if (const std::uint64_t expected = port.servers().adopted; id != expected) {
         if (expected != 0 && former != expected && !descends_from(port, origin))
             return server_verdict::mismatch;
-        adopt(id);
+        // Peers whose syncs have crossed have each gone by the other's id. The lower one wins.
+        const bool has_crossed = former == expected && port.servers().is_former(id);
+        if (!has_crossed || id < expected) adopt(id);
     }
     return reply.outcome == sync_outcome::other_hash_key ? server_verdict::repeat
                                                          : server_verdict::proceed;
