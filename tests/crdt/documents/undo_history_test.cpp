@@ -826,16 +826,80 @@ TEST_CASE("an amount returns once if two users have reset it, and both undo (rul
         first.undo();
         expected = 100;
     }
-    SUBCASE("it stays away if it was reset since") {
-        first.reset(1);
+    SUBCASE("the other can undo after a redo") {
+        for (int round = 0; round < 6; ++round) {
+            first.redo();
+            first.undo();
+        }
+        first.redo();
+        second.meet(first);
+        second.undo();
+        CHECK(second.votes(1) == 100);
+        first.undo();
+    }
+    SUBCASE("the search for an unused dot is bounded") {
+        first.redo();
+        for (int round = 0; round < 255; ++round) {
+            first.undo();
+            first.redo();
+        }
         second.meet(first);
         second.undo();
         expected = 0;
+    }
+    SUBCASE("the other can undo after another reset") {
+        first.reset(1);
+        second.meet(first);
+        second.undo();
+        expected = 100;
+    }
+    SUBCASE("an undo that overtakes the other's redo doubles nothing") {
+        voter::counters reader = first.state;
+        first.redo();
+        second.meet(first);
+        reader.merge(second.steps.undo()(second.state, bert));
+        CHECK(reader.find(1)->value() == 107);
+        expected = 100;
+    }
+    SUBCASE("one step has reset it before and after it returned") {
+        second.meet(first);
+        second.steps.extend([](voter::counters& all, auto id) { return all.erase(id, 1); })(
+            second.state, bert);
+        second.undo();
     }
     first.meet(second);
     CHECK(first.state == second.state);
     CHECK(first.votes(1) == expected);
     CHECK(first.votes(2) == 5);
+}
+
+TEST_CASE("amounts that have returned take little room after the next reset (rule U9)") {
+    voter user{anna};
+    for (int i = 0; i < 2000; ++i) user.add(1, 1);
+    const std::size_t full = wire::encoded_size(user.state);
+    user.reset(1);
+    for (int round = 0; round < 4; ++round) {
+        user.undo();
+        CHECK(user.votes(1) == 2000);
+        CHECK(wire::encoded_size(user.state) < full + 100);
+        user.redo();
+        CHECK(wire::encoded_size(user.state) < 100);
+    }
+}
+
+TEST_CASE("further undos of the same amounts do not grow the context (rule U9)") {
+    voter user{anna};
+    for (int i = 0; i < 100; ++i) user.add(i % 2, 1);
+    user.reset(1);
+    const auto intervals_after = [&](int rounds) {
+        for (; rounds != 0; --rounds) {
+            user.undo();
+            user.redo();
+        }
+        return user.state.context().interval_count();
+    };
+    const std::size_t early = intervals_after(5);
+    CHECK(intervals_after(50) == early);
 }
 
 TEST_CASE("no two amounts return under one dot, however often they are undone (rule U9)") {

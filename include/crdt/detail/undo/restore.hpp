@@ -7,6 +7,7 @@
 #include "step_dots.hpp"
 #include "store_journal.hpp"
 
+#include <optional>
 #include <vector>
 
 namespace joinery::crdt::detail {
@@ -31,6 +32,20 @@ inline constexpr bool views_tree<keyed_view<K, Rest>> = views_tree<Rest>;
 template <class Store>
 void restore(const restore_scope<Store>& scope, reversal& undo, Store& into);
 
+/// The first heir of an amount that is still unused; none if another undo has brought it back.
+/// The search is bounded, since a few received bytes can claim very many generations.
+template <class Store>
+std::optional<dot> unused_heir(const restore_scope<Store>& scope, const dot& old) {
+    constexpr int max_generations = 256;
+    dot heir = old;
+    for (int generation = 0; generation < max_generations; ++generation) {
+        heir = heir_of_amount(heir);
+        if (!scope.seen.contains(heir)) return heir;
+        if (scope.live.holds(heir)) break;
+    }
+    return std::nullopt;
+}
+
 template <class Store>
 void restore_entries(const restore_scope<Store>& scope, reversal& undo, Store& into) {
     scope.cancelled.for_each_leaf([&](const auto& entry) {
@@ -38,10 +53,12 @@ void restore_entries(const restore_scope<Store>& scope, reversal& undo, Store& i
         scope.live.for_leaf(entry, [&](const dot& d, const auto&) { status.add(d); });
         scope.cancelled.for_leaf(entry, [&](const dot& d, const auto& v) {
             if (!status.may_restore(d)) return;
-            if constexpr (!adds_up<typename Store::view>)
+            if constexpr (adds_up<typename Store::view>) {
+                const std::optional<dot> heir = unused_heir(scope, d);
+                if (heir && undo.fresh.derive(d, *heir)) into.put(*heir, v);
+            } else {
                 into.put(undo.fresh.mint(d), v);
-            else if (!scope.seen.contains(heir_of_amount(d))) // or another undo came first
-                into.put(undo.fresh.derive(d), v);
+            }
         });
     });
 }

@@ -58,18 +58,28 @@ private:
 /// The dot under which a counter's amount returns. It is the same for all replicas, or two undos
 /// would add the amount twice. No two dots have one heir, and no writer has an heir's id.
 ///
-/// An heir's counter has a mark, the low bits of the old counter, and a generation. So the heirs of
-/// heirs form one interval, and repeated undos do not grow the context.
+/// A context is small if its dots are consecutive, but an heir can follow only one of two dots. In
+/// the first generations, the *rows*, it follows the heir of the writer's previous dot, so a run of
+/// amounts stays one interval. Later it follows the dot that it replaces, in a *column*, so further
+/// undos add no interval.
 inline dot heir_of_amount(const dot& old) {
-    constexpr unsigned generation_bits = 14, counter_bits = 48;
-    constexpr std::uint64_t mark = std::uint64_t{1} << (counter_bits + generation_bits);
-    constexpr std::uint64_t generations = std::uint64_t{1} << generation_bits;
-    if (old.counter >= mark && (old.counter + 1) % generations != 0)
-        return {old.replica, old.counter + 1};
+    constexpr std::uint64_t row_size = std::uint64_t{1} << 40U;
+    constexpr std::uint64_t first_row = std::uint64_t{1} << 61U;
+    constexpr std::uint64_t row_count = 4;
+    constexpr std::uint64_t column_size = std::uint64_t{1} << 14U;
+    constexpr std::uint64_t first_column = std::uint64_t{1} << 62U;
 
+    const std::uint64_t place = old.counter % row_size;
+    if (old.counter >= first_column) {
+        if ((old.counter + 1) % column_size != 0) return {old.replica, old.counter + 1};
+    } else if (old.counter >= first_row) {
+        const std::uint64_t row = (old.counter - first_row) / row_size;
+        if (row + 1 < row_count) return {old.replica, old.counter + row_size};
+        return {old.replica, first_column + place * column_size};
+    }
+    // A writer's dot, or the end of a column.
     const replica_id family = replica_id::of("restored amounts", old.replica.value);
-    return {{wire::mix(family.value, old.counter >> counter_bits)},
-            mark + (old.counter << generation_bits) % mark};
+    return {{wire::mix(family.value, old.counter / row_size)}, first_row + place};
 }
 
 /// The new dots that one undo gives to what it restores in one causal value.
@@ -80,12 +90,12 @@ public:
     heirs(const causal_context& seen, replica_id self)
         : self_(self), first_(seen.last(self) + 1), next_(first_) {}
 
-    /// Takes the heir of an amount, and returns it.
-    dot derive(const dot& old) {
-        const dot heir = heir_of_amount(old);
+    /// Takes `heir` for an amount, which has had the dots from `old` up to that one. False if the
+    /// undo has taken it already, for another of those dots.
+    bool derive(const dot& old, const dot& heir) {
         runs_.push_back({{old.replica, old.counter, old.counter}, heir, false});
-        derived_.add(heir);
-        return heir;
+        for (dot at = heir_of_amount(old); at != heir; at = heir_of_amount(at)) passed_.add(at);
+        return derived_.add(heir);
     }
     const causal_context& derived() const { return derived_; }
 
@@ -112,7 +122,7 @@ public:
     }
     /// The dots that have heirs.
     causal_context replaced() const {
-        causal_context all;
+        causal_context all = passed_;
         for (const run& each : runs_) all.add(each.old);
         return all;
     }
@@ -156,6 +166,7 @@ private:
     std::uint64_t next_ = 1;
     std::vector<run> runs_;
     causal_context derived_;
+    causal_context passed_; ///< the generations between an old dot and its derived heir
 };
 
 /// What one undo does to the dots of one causal value, beside cancelling those of its step.
