@@ -255,7 +255,8 @@ TEST_CASE("A wrong command line ends the program with one line and exit code 2")
         {{"--zone", "a", "--zone", "b"}, "--zone is there more than once"},
         {{"words"}, "not an option: words"},
         {{"--listen=127.0.0.1:0", "--name=x"}, "--input is missing"},
-        {{"--listen=127.0.0.1:0", "--input", "x", "--inputs=\x1b[1m"}, "no such option: --inputs"}};
+        {{"--listen=127.0.0.1:0", "--name=x", "--input", "x", "--inputs=\x1b[1m"},
+         "no such option: --inputs"}};
     std::string said;
     for (const auto& [words, error] : all) {
         CHECK(command(place, words, said) == 2);

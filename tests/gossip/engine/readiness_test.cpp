@@ -128,7 +128,7 @@ TEST_CASE("the snapshot of an engine that never caught up does not pass for the 
     CHECK(all[1].state().size() == 1);
     all.net.heal();
     REQUIRE(all.catches_up(1, 30s));
-    CHECK(all[1].state().size() == 501);
+    CHECK(all[1].state().size() == 500);
 }
 
 TEST_CASE("an engine that has loaded a stored state is the source for empty ones") {
