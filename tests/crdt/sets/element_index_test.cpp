@@ -69,16 +69,19 @@ struct counted {
 
 } // namespace
 
-TEST_CASE("who walks through a set looks for no element, wherever they stand") {
+TEST_CASE("who walks through a set looks only for the elements that have several dots") {
     constexpr std::uint64_t n = 1000; // more than find room where they belong
     crdt::or_set<counted> s;
     for (std::uint64_t i = 0; i < n; ++i) s.add({1}, counted(i));
+    counted::comparisons = 0;
+    CHECK(crdt::fragment(s, crdt::id_set({1})).empty());
+    CHECK(counted::comparisons == 0);
     for (const std::uint64_t i : {1U, 999U})
         s.merge(crdt::or_set<counted>().add({2 + i}, counted(i)));
     REQUIRE(s.dots_of(counted(1)).size() == 2);
     counted::comparisons = 0;
     CHECK(crdt::fragment(s, crdt::id_set({1})).empty());
-    CHECK(counted::comparisons == 0);
+    CHECK(counted::comparisons <= 2 * (n + 2)); // two look-ups, for the spelling of the first dot
     std::size_t entries = 0;
     crdt::for_each_entry(s, [&](crdt::entry_id, const wire::digest&) { ++entries; });
     CHECK(entries == n);

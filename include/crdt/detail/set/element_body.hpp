@@ -220,6 +220,11 @@ public:
             });
         });
     }
+    /// Calls f(element) for the copies that for_each_element leaves out.
+    template <class F>
+    void for_each_repeat(F f) const {
+        index().for_repeats([&](element_place p) { f(standing()(p)); });
+    }
     /// Calls f(dot) for the dots of one element, not in order.
     template <class F>
     void for_dots(const T& value, F f) const {

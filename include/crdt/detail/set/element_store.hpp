@@ -2,6 +2,7 @@
 #pragma once
 
 #include "../../../containers/column.hpp"
+#include "../../../containers/search_tree.hpp"
 #include "../causal/dot_store.hpp"
 #include "../causal/spellings.hpp"
 #include "../container/cursors.hpp"
@@ -162,12 +163,10 @@ public:
     /// Calls f(view) once an element, as it is spelled under its first dot.
     template <class F>
     void for_each_leaf(F f) const {
-        const auto give_first = [&](const T& value) {
-            const view named = view_of(value);
-            f(detail::first_view(named, [&](auto each) { for_leaf(named, each); }));
-        };
+        if constexpr (has_spellings<view> && !plain_element<T>)
+            if (body_) return for_each_first_spelling(f);
         if (body_)
-            body_->for_each_element(give_first);
+            body_->for_each_element([&](const T& value) { f(view_of(value)); });
         else
             few_.for_each_element([&](const T& value) { f(view_of(value)); });
     }
@@ -262,6 +261,24 @@ public:
     }
 
 private:
+    /// Only the elements that have several dots are looked up.
+    template <class F>
+    void for_each_first_spelling(F& f) const {
+        containers::tree_map<const T*, const T*> first_of; // by copy
+        body_->for_each_repeat([&](const T& value) {
+            if (first_of.contains(&value)) return;
+            const T* first = nullptr;
+            for_leaf(view_of(value), [&](const dot&, const view& copy) {
+                if (first == nullptr) first = copy.key;
+                first_of[copy.key] = first;
+            });
+        });
+        body_->for_each_element([&](const T& value) {
+            const auto found = first_of.find(&value);
+            f(view_of(found == first_of.end() ? value : *found->second));
+        });
+    }
+
     template <class>
     friend struct wire::detail::brief_form;
 
