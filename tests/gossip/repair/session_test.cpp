@@ -31,6 +31,7 @@ naming_engine holding(std::size_t node, std::size_t nodes, const names& state,
     naming_engine saved(settings, 1), started(settings, 40 + node + 100 * incarnation);
     saved.merge_local(state);
     started.restore(std::as_const(saved).snapshot(), incarnation);
+    started.catch_up(1); // otherwise a full sync may take the place of a session
     return started;
 }
 
