@@ -87,7 +87,7 @@ private:
     }
     census_result take_census() {
         const shards::read_options how{.deadline = asked.patience(), .partial = true};
-        return call<census_result>([&](auto done) { node().take_census(how, done); });
+        return call<census_result>([&](auto done) { node().take_census(how, std::move(done)); });
     }
     void await_receipt() {
         cluster.expect([&] { return node().table_is_shared(); },
@@ -107,7 +107,8 @@ private:
     }
     void get(const std::string& name) {
         const shards::read_options how{.deadline = asked.patience(), .partial = asked.has_flag};
-        const auto found = call<json_result>([&](auto done) { node().read(name, how, done); });
+        const auto found =
+            call<json_result>([&](auto done) { node().read(name, how, std::move(done)); });
         if (!found.value) fail("cannot read " + name, found.reason);
         if (found.grade != shards::grade::current)
             err << "from a " << (found.grade == shards::grade::partial ? "partial" : "stale")
