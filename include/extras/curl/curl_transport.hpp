@@ -142,8 +142,8 @@ private:
 
 } // namespace detail
 
-/// TLS and client certificates for etcd_lock_store, as etcd_options::transport. Link libcurl, 7.66 or
-/// newer. An address without a scheme means https.
+/// TLS and client certificates for etcd_lock_store, as etcd_options::transport. Link libcurl, 7.66
+/// or newer. An address without a scheme means https.
 class curl_transport {
 public:
     /// Throws std::runtime_error if libcurl cannot start.
