@@ -87,6 +87,8 @@ public:
     virtual void estimate_wall(std::uint64_t ms) = 0;
     /// The latest wall time, observed or estimated; 0 if there is none.
     virtual std::uint64_t wall_ms() const = 0;
+    /// The same, but no later than a peer's clock agrees with: see peer_clocks.
+    virtual std::uint64_t agreed_wall_ms() const = 0;
     /// The state has this stamp.
     virtual void note_stamp(crdt::stamp_t stamp) = 0;
     /// Peers refuse stamps later than this.

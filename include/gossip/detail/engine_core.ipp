@@ -7,6 +7,7 @@
 #include "report.hpp"
 #include "wall_estimate.hpp"
 
+#include <algorithm>
 #include <string>
 #include <utility>
 
@@ -120,6 +121,10 @@ public:
         if (settings().auto_expire && wall_estimate_.set(ms)) parts.merger.set_wall(ms);
     }
     std::uint64_t wall_ms() const override { return parts.merger.wall_ms(); }
+    std::uint64_t agreed_wall_ms() const override {
+        const bool has_restarted = parts.behind == standing::behind;
+        return (std::min)(wall_ms(), parts.clocks.limit_ms(settings(), has_restarted));
+    }
     void note_stamp(crdt::stamp_t stamp) override { parts.merger.note_stamp(parts.peers, stamp); }
     std::uint64_t latest_ms() const override { return parts.merger.latest_ms(parts.peers); }
     std::optional<crdt::stamp_t> doubted_after() const override {

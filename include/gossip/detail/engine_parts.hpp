@@ -8,6 +8,7 @@
 #include "dissemination/random_members.hpp"
 #include "mailbox.hpp"
 #include "merger.hpp"
+#include "peer_clocks.hpp"
 #include "peer_table.hpp"
 #include "repair/repair.hpp"
 #include "state/state_port.hpp"
@@ -32,6 +33,7 @@ namespace joinery::gossip::detail {
 ///     peers           membership, and the datagrams to and from each member
 ///     dissemination   brings each update to everybody once
 ///     merger          merges received deltas into the state
+///     clocks          say how far the state may expire
 ///     repair          finds and fetches what was missed
 ///     sweeps          bring all that a member had at one moment, however busy both are
 ///     receiver        fetches the whole state of a member, when most of it is missing here
@@ -50,6 +52,7 @@ public:
     peer_table peers;
     detail::dissemination dissemination;
     detail::merger merger;
+    peer_clocks clocks;
     detail::repair<> repair;
     sweeper<> sweeps;
     state_receiver<> receiver;
@@ -109,6 +112,7 @@ public:
         if (peers.now() < next_interval_) return;
         next_interval_ = peers.now() + peers.settings.interval;
         peers.schedule.on_lag(peers.detector().lag(), peers.now());
+        clocks.begin_interval();
         batching_.begin_interval(peers.stats.updates);
         peers.payload.begin_interval(peers.stats);
         dissemination.begin_interval(peers, merger.is_quiet(peers, dissemination));
@@ -189,7 +193,10 @@ public:
             if (peers.reticent) return;
             wire::writer w(std::move(bytes));
             putter{w}.part(stand(state));
-            if (const std::size_t units = state.size() / peer_record::size_unit) w.varint(units);
+            const auto units = std::min<std::size_t>(state.size() / peer_record::size_unit, 0xffff);
+            const auto clock = state.can_expire() ? peer_clocks::report_of(merger.wall_ms()) : 0;
+            if (units != 0 || clock != 0) w.varint(units);
+            if (clock != 0) w.varint(clock);
             bytes = w.take();
         };
         if (auto control = net.poll(buffer, peers.stats, bear)) return control;
@@ -257,7 +264,9 @@ private:
         wire::reader r(came.message);
         getter{r}.part(theirs);
         const std::uint64_t units = r.left() == 0 ? 0 : r.varint();
+        const std::uint64_t clock = r.left() == 0 ? 0 : r.varint();
         if (!r.ok()) return peers.refuse(receipt::status::malformed);
+        clocks.hear(clock, peers.settings);
         peers.record_of(from).size_units =
             static_cast<std::uint16_t>(std::min<std::uint64_t>(units, 0xffff));
         tell_of_earlier_run(from);

@@ -171,6 +171,38 @@ TEST_CASE("members that have joined after the last write expire it too, and then
     CHECK(net.engine(0).root() == root);
 }
 
+TEST_CASE("a clock that no peer agrees with expires nothing early") {
+    auto net = two_engines();
+    put(net.engine(0), 1, today_ms);
+    std::uint64_t ms = pass(net, today_ms, 5s);
+    SUBCASE("it jumps") {}
+    SUBCASE("it is wrong from a start") {
+        const auto snapshot = net.engine(1).snapshot();
+        net.restart(1, start(1, 2));
+        net.engine(1).restore(snapshot, 3);
+    }
+    for (const std::uint64_t end = ms + 100'000; ms < end; ms += 1000) {
+        net.engine(0).observe_wall(ms);
+        net.engine(1).observe_wall(ms + day_ms);
+        net.run_for(1s);
+    }
+    CHECK(net.engine(1).state().tokens.size() == 1);
+    ms = pass(net, ms, 2s);
+    put(net.engine(1), 2, ms);
+    pass(net, ms, 2s);
+    CHECK(net.engine(0).state().tokens.size() == 2);
+}
+
+TEST_CASE("a member whose peers are gone expires by its own clock") {
+    auto net = two_engines();
+    put(net.engine(0), 1, today_ms);
+    pass(net, today_ms, 5s);
+    net.stop(1);
+    net.engine(0).observe_wall(today_ms + day_ms);
+    net.run_for(15s);
+    CHECK(net.engine(0).state().tokens.empty());
+}
+
 TEST_CASE("observe_wall inside an update starts no other update") {
     engine anna = start(0);
     anna.observe_wall(today_ms);

@@ -83,6 +83,7 @@ public:
     wire::digest root() const override { return {}; }
     wire::digest context_digest(std::uint32_t) const override { return {}; }
     bool has_dots() const override { return false; }
+    bool can_expire() const override { return false; }
     std::size_t size() const override { return 200'000; }
     const std::vector<std::uint32_t>& fields() const override { return fields_; }
     const joinery::merkle::keyed_index* index(std::uint32_t) const override { return &index_; }

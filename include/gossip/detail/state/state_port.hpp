@@ -38,6 +38,8 @@ public:
     virtual wire::digest context_digest(std::uint32_t field) const = 0;
     /// Whether any field has a causal context.
     virtual bool has_dots() const = 0;
+    /// Whether it has an expiring_map.
+    virtual bool can_expire() const = 0;
     virtual std::size_t size() const = 0;
     virtual const std::vector<std::uint32_t>& fields() const = 0;
     /// Null if there is no such field. Valid until the state changes.

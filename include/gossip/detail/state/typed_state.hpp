@@ -166,6 +166,7 @@ public:
         return wire::content_digest(wire::encode_nested(local.context_of(field)));
     }
     bool has_dots() const override { return crdt::detail::is_causal<State>(); }
+    bool can_expire() const override { return expiry.field_count != 0; }
     std::size_t size() const override { return local.size(); }
     const std::vector<std::uint32_t>& fields() const override {
         return indexed_state<State>::fields();
