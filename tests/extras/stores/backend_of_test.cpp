@@ -257,6 +257,7 @@ TEST_CASE("A URL that cannot be used is a clear error, without its password") {
     refuses("s3" + nobody, "needs s3://BUCKET");
     for (const char* wrong : {"host=db password=hunter2", "postgres:/db/a", "jdbc:postgresql://db"})
         refuses(wrong, "neither a URL");
+    refuses("sqlite:" + (place.path() / "state.db").string(), "--name is missing");
     refuses("s3://", "needs s3://BUCKET");
     refuses("sqlite:" + (place.path() / "missing/state.db").string(), "unable to open");
     CHECK_FALSE(std::filesystem::exists(place.path() / "missing"));

@@ -105,6 +105,11 @@ struct machine {
         identity.entropy = random_bytes();
         identity.started_ms = wall_ms();
         identity.stored = disk->take_records();
+        // A store has no way to tell whether the records of another name are those of this member.
+        if (has_default_name && has_url && !parts.is_ephemeral && identity.stored.empty())
+            throw usage_error("--name is missing, and the store has no records of " +
+                              settings.name +
+                              ": give the name under which they are, or a new name to start empty");
         warn(secret);
         log.flush();
     }
