@@ -40,7 +40,7 @@ enum class event_kind : std::uint8_t {
                      ///< used; amount: the greatest such number
     store_full,      ///< the disk did not take a write: updates wait, and nobody is told of them
     store_ready,     ///< it does again
-    network_open,    ///< there is no secret: whoever the transport admits can be a member
+    network_open,    ///< there is no secret: any process on the transport can join
     old_protocol,    ///< a datagram of a version that is not spoken any more
     path_limit,      ///< datagrams above `amount` bytes do not reach the member; with 0, not even
                      ///< those of 500 bytes do, so max_datagram must be lowered

@@ -60,7 +60,7 @@ struct replica_rules {
 ///
 /// State      an engine; the journal of all changes; after a start, what the members have said of
 ///            its id.
-/// Invariant  nobody is told of an update before it is stored. After a restart it writes under a
+/// Invariant  an update is sent only once it is stored. After a restart it writes under a
 ///            new id, until all members have said that they know no more of the old one than the
 ///            disk does. One that awaits no peer keeps its id, and asks before it tells anything.
 /// Cost       as an engine; an update, own or received, is logged once; a snapshot when the log is
@@ -116,9 +116,10 @@ public:
 
     /// Whether this process has everything that another member had at some moment after its start.
     /// Once true, it stays true. That member has to be the best witness among those it reaches: one
-    /// that has caught up, else one that started with a stored state. Members that started empty
-    /// count only when all of identity.expect are there; without that number, as many as there are
-    /// seeds, or after 300 intervals any. A process that awaits nobody else is caught up.
+    /// that has caught up, else one that started with a stored state. For the latter, an empty
+    /// replica must have met a member of each majority. Members that started empty count only when
+    /// all of identity.expect are there; without that number, as many as there are seeds, or after
+    /// 300 intervals any. A process that awaits nobody else is caught up.
     bool caught_up() const { return core_->caught_up(); }
 
     /// The state as wire::encode writes it. Takes one pass over the state.

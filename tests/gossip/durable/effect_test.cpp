@@ -476,6 +476,98 @@ TEST_CASE("no write is lost although the only member that knows better answers l
     }
 }
 
+TEST_CASE("a further process does not answer in place of the member that knows better (rule I4)") {
+    shops all;
+    all.each_step = [] {};
+    all.roll_back_past_a_majority();
+    for (const std::size_t i : {2U, 0U}) all.restart(i);
+    all.add(1);
+    all.run(10s);
+    all.order(10);
+    all.restart(1);
+    all.heal_and_count();
+}
+
+TEST_CASE("a member that was replaced under a new name keeps no id waiting for good") {
+    shops all;
+    all.each_step = [] {};
+    all.order(1);
+    const auto first = all[0].self();
+    all.net.stop(2);
+    bool has_seen_it = true;
+    SUBCASE("while this one ran") {}
+    SUBCASE("while this one was down") {
+        all.net.stop(0);
+        has_seen_it = false;
+    }
+    all.add(1);
+    all.run(30s);
+    all.restart(0);
+    all.run(70s);
+    const auto settled = all[0].self();
+    CHECK((settled == first) == has_seen_it);
+    CHECK(all.told(0, event_kind::new_incarnation) == (has_seen_it ? 0 : 1));
+    all.order(1);
+    all.restart(0);
+    all.run(3s);
+    CHECK(all[0].self() == settled);
+}
+
+TEST_CASE("a first member's image from before its peers loses no write while the holder is down") {
+    for (const int early_orders : {0, 5}) {
+        INFO(early_orders);
+        gossip_test::replica_cluster<gossip_test::shop_replica> all;
+        all.seeds = {"n0"};
+        std::uint32_t orders = 0;
+        const auto order = [&](int count) {
+            for (; count > 0; --count) gossip_test::order(all[0], ++orders);
+            all.run(1s);
+        };
+        all.add(1);
+        order(early_orders);
+        const auto image = all.disks[0].disk;
+        all.add(2);
+        all.run(5s);
+        all.net.partition({{2}});
+        order(3);
+        all.net.stop(1);
+        all.disks[0].disk = image;
+        all.restart(0);
+        all.net.heal();
+        all.run(15s);
+        order(10);
+        all.restart(1);
+        all.run(30s);
+        for (std::size_t i = 0; i < 3; ++i) CHECK(all[i].state().orders.value() == orders);
+    }
+}
+
+TEST_CASE("a member without seeds is ready only with its id, unless its voters stay away") {
+    gossip_test::replica_cluster<gossip_test::shop_replica> all;
+    all.seeds = {"n0"};
+    all.add(2);
+    gossip_test::order(all[0], 1);
+    all.run(5s);
+    const auto id = all[0].self();
+    const auto becomes_ready = [&] {
+        return all.run_until([&] { return all[0].caught_up(); }, 15s);
+    };
+    all.net.stop(0);
+    all.run(30s); // so that its peer has declared it dead, and seldom looks for it
+    all.restart(0);
+    REQUIRE(becomes_ready());
+    CHECK(all[0].self() == id);
+
+    all.net.stop(1);
+    all.restart(0);
+    REQUIRE(becomes_ready());
+    CHECK(all[0].self() != id);
+    all.run(6s);
+    REQUIRE(all[0].remove("n1"));
+    all.run(1s);
+    CHECK(all[0].self() == id);
+}
+
 TEST_CASE("a backup that is taken right after a rollback loses no write when it is restored") {
     shops all;
     all.order(20);

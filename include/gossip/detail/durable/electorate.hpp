@@ -21,13 +21,14 @@
 
 namespace joinery::gossip::detail {
 
-/// The others of whom a majority is needed where the size of the cluster is not given.
+/// The others who may have this replica's updates. A restart asks them all, and where the size of
+/// the cluster is not given, a majority of them acknowledges.
 ///
 /// State      the names that were met and have not left, each with its latest incarnation.
 /// Invariant  a name goes only when that incarnation has said goodbye, to this replica or to
 ///            another. Goodbyes travel in the numbers of the state, under an id made from the name.
 ///            Or it goes by an operator's removal: a second number, which is odd until somebody
-///            finds the name alive.
+///            finds the name alive. Where the size is given, it goes once it has been replaced.
 /// Cost       follow O(members log members).
 class electorate {
 public:
@@ -86,6 +87,21 @@ public:
             if (next.size() < most || next.contains(its.name))
                 next[its.name] = (std::max)(next[its.name], its.incarnation);
         });
+        return std::exchange(names_, next) != next;
+    }
+
+    /// The same where the cluster has `expected` members. While so many are live, it may forget
+    /// those that are not.
+    bool follow_live(const roster& all, const std::string& self, std::size_t most,
+                     std::size_t expected, bool may_forget) {
+        decltype(names_) next;
+        for (const member_id each : all.live()) {
+            const peer& its = all.find(each)->known;
+            if (its.name != self) next[its.name] = (std::max)(next[its.name], its.incarnation);
+        }
+        if (!may_forget || next.size() + 1 < expected)
+            for (const auto& each : names_)
+                if (next.size() < most) next.insert(each);
         return std::exchange(names_, next) != next;
     }
 

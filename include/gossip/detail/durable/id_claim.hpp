@@ -16,7 +16,7 @@ namespace joinery::gossip::detail {
 /// said that they know no more of that. An id that is never written under costs nothing.
 ///
 /// State      how many updates of the claimed id the disk had; who has answered.
-/// Invariant  the disk names the claimed id until somebody knows more of it. No update ever moves
+/// Invariant  the disk names the claimed id until a member knows more of it. No update ever moves
 ///            to another id, so it may be sent, backed up or rolled back at any time.
 /// Cost       O(members log members) an interval and an answer.
 template <class Void = void> // so that only a program with a replica compiles it
@@ -28,7 +28,9 @@ public:
         writer.claimed_id = std::exchange(writer.id, writer.new_id(with.peers, 0));
         number_ = std::exchange(writer.number, 0);
         witnesses_.emplace(*writer.claimed_id, writer.chance.next() | 1U, expected);
+        knows_size_ = expected != 0;
     }
+    bool is_open() const { return witnesses_.has_value(); }
     /// Whether an update had better wait, since the missing answers may be on their way.
     bool is_awaited() const { return witnesses_ && !witnesses_->is_overdue(); }
 
@@ -36,7 +38,10 @@ public:
     void ask(peer_table& peers, const electorate& voters, bool has_caught_up) {
         if (!witnesses_) return;
         has_all_ = witnesses_->has_all(peers, voters);
-        if (has_caught_up || witnesses_->has_any()) witnesses_->count_interval(peers.roster());
+        intervals_ += has_caught_up ? 1 : 0;
+        const bool may_be_unnoticed = voters.size() != 0 && intervals_ < finding_intervals;
+        if (witnesses_->has_any() || (has_caught_up && !may_be_unnoticed))
+            witnesses_->count_interval(peers.roster());
         witnesses_->ask(peers, false);
     }
     void hear(replica_turn<Void> with, const engine_parts::word& said, const electorate& voters) {
@@ -53,6 +58,16 @@ public:
         const std::uint64_t known = with.state.numbers().get(*with.writer.claimed_id);
         if (known > number_) give_up(with, known);
     }
+    /// With identity::expect, no operator removes a voter. One that has been replaced while this
+    /// replica was down never answers, so the new id becomes permanent. True if it does.
+    bool abandon_if_replaced(replica_turn<Void> with) {
+        if (!witnesses_ || has_all_ || !knows_size_ || intervals_ < return_intervals) return false;
+        if (!witnesses_->has_expected(with.peers.roster())) return false;
+        end(with);
+        with.peers.tell(event_kind::new_incarnation).names = {
+            "a member that may know more of the former id has been replaced"};
+        return true;
+    }
     /// Precondition: the replica has caught up, so it has had time to meet the members.
     void resume_if_confirmed(replica_turn<Void> with, const electorate& voters) {
         if (!witnesses_ || !has_all_) return;
@@ -64,15 +79,24 @@ public:
     }
 
 private:
-    void give_up(replica_turn<Void> with, std::uint64_t known) {
+    /// A replica without seeds waits for its peers to find it, and they retry every 50 intervals.
+    static constexpr std::uint64_t finding_intervals = 60;
+    static constexpr std::uint64_t return_intervals = 300; ///< for a voter that was replaced
+
+    void end(replica_turn<Void> with) {
         witnesses_.reset();
         with.writer.claimed_id.reset();
         with.writer.log_id();
+    }
+    void give_up(replica_turn<Void> with, std::uint64_t known) {
+        end(with);
         with.report_rollback(known, number_);
     }
 
     std::optional<witnesses<Void>> witnesses_; ///< while the claim is open
     std::uint64_t number_ = 0;
+    std::uint64_t intervals_ = 0; ///< since the replica has caught up
+    bool knows_size_ = false;
     bool has_all_ = false; ///< at the last answer or interval
 };
 

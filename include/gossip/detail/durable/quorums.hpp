@@ -55,8 +55,9 @@ public:
     quorum another;
     quorum majority;
     quorum disks{true};
-    electorate members; ///< without identity.expect
+    electorate members; ///< they vote only without identity.expect
 
+    std::size_t expected() const { return expected_; }
     bool follows_members() const { return expected_ == 0; }
     std::size_t others_for_majority() const {
         return (expected_ != 0 ? expected_ : 1 + members.size()) / 2;

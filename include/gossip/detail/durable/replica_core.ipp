@@ -36,7 +36,7 @@ public:
           had_members_(found.has_members),
           may_store_members_(found.may_store_members),
           catch_up_(engine_.parts, who.expect, found.is_joining || state.stored().is_blank(),
-                    state.has_presence_field()) {
+                    state.has_presence_field(), /*is_replica=*/true) {
         // A disk with a record that cannot be read may be complete at the next start.
         const bool has_read_all = writer_.log.snapshot_name == journal::usual_name;
         if (has_read_all && (engine_.parts.behind & standing::blank) != 0)
@@ -50,7 +50,9 @@ public:
             writer_.number = state.numbers().get(found.id);
             const bool awaits_peers = !was_caught_up_ || quorums_.members.size() != 0;
             if (its.asks_first && awaits_peers) claim_.begin(with(state), who.expect);
-            if (its.asks_first && !awaits_peers) lone_.begin(with(state), records, who.expect);
+            if (its.asks_first && !awaits_peers)
+                lone_.begin(with(state), records, who.expect, had_members_);
+            if (claim_.is_open()) was_caught_up_ = false;
             if (writer_.log.needs_renewal())
                 writer_.renew_log();
             else
@@ -278,11 +280,12 @@ private:
             const bool is_turn = ticks && peers().now() >= next_turn_;
             if (is_turn) take_turn();
             const bool has_met = roster_seen_ != peers().roster().changes();
-            if (is_turn || has_met) follow_members(state);
+            if (has_met || (is_turn && quorums_.follows_members())) follow_members(state);
             catch_up_.attend(parts, state, is_turn);
             if (parts.behind == 0) {
                 finish_joining(state);
                 claim_.resume_if_confirmed(with(state), quorums_.members);
+                if (is_turn && claim_.abandon_if_replaced(with(state))) follow_members(state);
             }
             if (handover_) handover_->attend(with(state), ticks);
             if (caught_up() && !std::exchange(was_caught_up_, true))
@@ -324,16 +327,23 @@ private:
 
     void follow_members(replica_port& state) {
         roster_seen_ = peers().roster().changes();
-        if (!quorums_.follows_members()) return;
+        const bool has_changed = quorums_.follows_members() ? follow_voters(state) : follow_live();
+        if (has_changed && may_store_members_)
+            writer_.log.put_aside(electorate::record_name, quorums_.members.encoded());
+    }
+    /// True if the electorate has changed, here and below.
+    bool follow_live() {
+        return quorums_.members.follow_live(peers().roster(), name(), peers().settings.max_peers,
+                                            quorums_.expected(), !claim_.is_open());
+    }
+    bool follow_voters(replica_port& state) {
         crdt::version_vector gone = electorate::goodbyes(peers().roster(), state.numbers());
         if (!lone_.withholds() && gone != crdt::version_vector{}) {
             state.merge_numbers(std::move(gone));
             peers().report(incident::unsent_change);
         }
-        const std::size_t most = peers().settings.max_peers;
-        if (quorums_.members.follow(peers().roster(), state.numbers(), name(), most) &&
-            may_store_members_)
-            writer_.log.put_aside(electorate::record_name, quorums_.members.encoded());
+        return quorums_.members.follow(peers().roster(), state.numbers(), name(),
+                                       peers().settings.max_peers);
     }
 
     void take_turn() {

@@ -40,11 +40,14 @@ public:
             if (!heard_.contains(all.find(each)->known.name)) return false;
         return true;
     }
-    /// Whether all live members have answered, and all that are expected or else are voters.
+    /// Whether all live members have answered, and as many as are expected.
+    bool has_expected(const roster& all) const {
+        return has_all_live(all) && heard_.size() + 1 >= expected_;
+    }
+    /// Whether the voters that are not live have answered too.
     bool has_all(peer_table& peers, const electorate& voters) const {
         if (heard_.size() >= peers.settings.max_peers) return true;
-        if (!has_any() || !has_all_live(peers.roster())) return false;
-        if (expected_ != 0) return heard_.size() + 1 >= expected_;
+        if (!has_expected(peers.roster())) return false;
         for (const std::string& each : voters.absent(peers.roster()))
             if (!heard_.contains(each)) return false;
         return true;

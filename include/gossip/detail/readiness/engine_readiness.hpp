@@ -28,7 +28,7 @@ public:
 
     void begin(engine_parts& core, request asked) {
         request_ = asked;
-        wait_.emplace(core, asked.expected, is_blank_, asked.has_presence);
+        wait_.emplace(core, asked.expected, is_blank_, asked.has_presence, /*is_replica=*/false);
     }
     /// Seeds that come before the first tick count like those of the configuration.
     void await_seeds(engine_parts& core, const std::vector<std::string>& seeds) {
