@@ -78,6 +78,9 @@ enum class event_kind : std::uint8_t {
     member_unreachable,
     presence_failed, ///< an exception has left a presence view or the own entries outdated; each
                      ///< tick tries again; told once, until one succeeds
+    /// This member's clock is more than max_ahead_ms ahead of all its peers' clocks. Its expiring
+    /// maps follow theirs, and have got as far as `amount` milliseconds.
+    clock_differs,
 };
 
 /// Something that the application may want to know.

@@ -116,8 +116,8 @@ public:
 
     /// Whether this process has everything that another member had at some moment after its start.
     /// Once true, it stays true. That member has to be the best witness among those it reaches: one
-    /// that has caught up, else one that started with a stored state. For the latter, an empty
-    /// replica must have met a member of each majority. Members that started empty count only when
+    /// that has caught up, else one that started with a stored state. The latter does not count for
+    /// an empty replica, until it has caught up itself. Members that started empty count only when
     /// all of identity.expect are there; without that number, as many as there are seeds, or after
     /// 300 intervals any. A process that awaits nobody else is caught up.
     bool caught_up() const { return core_->caught_up(); }

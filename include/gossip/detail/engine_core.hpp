@@ -88,7 +88,7 @@ public:
     /// The latest wall time, observed or estimated; 0 if there is none.
     virtual std::uint64_t wall_ms() const = 0;
     /// The same, but no later than a peer's clock agrees with: see peer_clocks.
-    virtual std::uint64_t agreed_wall_ms() const = 0;
+    virtual std::uint64_t agreed_wall_ms(bool is_ready) const = 0;
     /// The state has this stamp.
     virtual void note_stamp(crdt::stamp_t stamp) = 0;
     /// Peers refuse stamps later than this.

@@ -121,8 +121,8 @@ public:
         if (settings().auto_expire && wall_estimate_.set(ms)) parts.merger.set_wall(ms);
     }
     std::uint64_t wall_ms() const override { return parts.merger.wall_ms(); }
-    std::uint64_t agreed_wall_ms() const override {
-        const bool has_restarted = parts.behind == standing::behind;
+    std::uint64_t agreed_wall_ms(bool is_ready) const override {
+        const bool has_restarted = !is_ready && !is_blank();
         return (std::min)(wall_ms(), parts.clocks.limit_ms(settings(), has_restarted));
     }
     void note_stamp(crdt::stamp_t stamp) override { parts.merger.note_stamp(parts.peers, stamp); }

@@ -31,9 +31,12 @@ public:
         greatest_ms_ = ms;
         age_ = 0;
     }
-    void begin_interval() {
+    /// True once, when this member's clock has been beyond the limit for a while.
+    bool begin_interval(std::uint64_t wall_ms, const config& settings) {
         ++age_;
         ++silent_intervals_;
+        intervals_ahead_ = wall_ms > limit_ms(settings, false) ? intervals_ahead_ + 1 : 0;
+        return intervals_ahead_ == patience(settings) + 1;
     }
 
     /// The latest time that a peer agrees with. A member that `awaits_peers` gives them a moment to
@@ -59,6 +62,7 @@ private:
     std::uint64_t greatest_ms_ = 0;
     std::uint64_t age_ = 0;
     std::uint64_t silent_intervals_ = 0;
+    std::uint64_t intervals_ahead_ = 0;
 };
 
 } // namespace joinery::gossip::detail

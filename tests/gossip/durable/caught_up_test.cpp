@@ -164,23 +164,26 @@ TEST_CASE("empty replicas are no witnesses while a full one is out of reach") {
     }
 }
 
-TEST_CASE("a new disk is not ready from a stale member while the holder of a write hangs") {
+TEST_CASE("a new disk is not ready from a stale member while the holder of a write is down") {
     for (const std::size_t expect : {0U, 3U}) {
         cluster all;
         all.step = 50ms;
         all.found(expect);
+        all.write(0);
         all.run(1s);
         all.net.stop(2);
-        all.write(0, 20);
+        all.write(0, 19);
         const auto is_stored = [&] {
             return all[0].acknowledged(all[0].latest(), by::majority_stored);
         };
         REQUIRE(all.run_until(is_stored, 5s));
-        all.net.partition({{1}});
+        all.net.stop(1);
         all.restart_empty(0);
         all.restart(2);
         CHECK(!all.catches_up(0, expect == 0 ? 40s : 100s));
-        all.net.heal();
+        all.net.set_faults({.delay_min = 60ms, .delay_max = 100ms});
+        all.step = 10ms;
+        all.restart(1);
         REQUIRE(all.catches_up(0));
         CHECK(all[0].state().orders.value() == 20);
     }

@@ -513,33 +513,93 @@ TEST_CASE("a member that was replaced under a new name keeps no id waiting for g
     CHECK(all[0].self() == settled);
 }
 
-TEST_CASE("a first member's image from before its peers loses no write while the holder is down") {
+TEST_CASE("a first member's image from before its peers loses no write") {
+    gossip_test::replica_cluster<gossip_test::shop_replica> all;
+    all.step = 50ms;
+    all.seeds = {"n0"};
+    std::uint32_t orders = 0;
+    const auto order = [&](int count) {
+        for (; count > 0; --count) gossip_test::order(all[0], ++orders);
+        all.run(1s);
+    };
+    bool is_holder_down = false;
+    SUBCASE("it has no update, and the holder is down") { is_holder_down = true; }
+    SUBCASE("it finds out that its only seed is itself") {
+        all.configure = [](gossip::config& its) {
+            if (its.name == "n0") its.address.clear();
+        };
+    }
+    all.add(1);
+    all.run(5s);
+    order(is_holder_down ? 0 : 5);
+    const auto image = all.disks[0].disk;
+    all.add(2);
+    all.run(5s);
+    all.net.partition({{2}});
+    order(3);
+    if (is_holder_down) all.net.stop(1);
+    all.net.stop(0);
+    all.run(34s);
+    all.disks[0].disk = image;
+    all.restart(0);
+    if (is_holder_down) all.net.heal();
+    all.run(is_holder_down ? 15s : 3s);
+    order(10);
+    all.net.heal();
+    if (is_holder_down) all.restart(1);
+    all.run(30s);
+    for (std::size_t i = 0; i < 3; ++i) CHECK(all[i].state().orders.value() == orders);
+}
+
+TEST_CASE("the backups of a first member count once, whichever its peers are restored from") {
     for (const int early_orders : {0, 5}) {
         INFO(early_orders);
         gossip_test::replica_cluster<gossip_test::shop_replica> all;
+        all.step = 50ms;
         all.seeds = {"n0"};
         std::uint32_t orders = 0;
-        const auto order = [&](int count) {
+        const auto order_and_back_up = [&](int count) {
             for (; count > 0; --count) gossip_test::order(all[0], ++orders);
             all.run(1s);
+            return gossip::stored_replica<shop_state>(all.disks[0].records()).backup();
         };
         all.add(1);
-        order(early_orders);
-        const auto image = all.disks[0].disk;
-        all.add(2);
-        all.run(5s);
-        all.net.partition({{2}});
-        order(3);
-        all.net.stop(1);
-        all.disks[0].disk = image;
+        const auto first = order_and_back_up(early_orders);
         all.restart(0);
-        all.net.heal();
-        all.run(15s);
-        order(10);
-        all.restart(1);
-        all.run(30s);
-        for (std::size_t i = 0; i < 3; ++i) CHECK(all[i].state().orders.value() == orders);
+        const auto second = order_and_back_up(10);
+        all.add(1);
+        for (const auto& backup : {first, second}) {
+            all.disks[1].restore(backup);
+            all.restart(1);
+            all.run(15s);
+            CHECK(all[0].state().orders.value() == orders);
+        }
     }
+}
+
+TEST_CASE("a member that has left keeps no id waiting, and a backup has no voters from expect") {
+    shops all;
+    all.each_step = [] {};
+    all.order(1);
+    const auto id = all[0].self();
+    all[2].leave();
+    all.run(2s);
+    all.net.stop(2);
+    all.expect = 2;
+    all.restart(0);
+    all.run(3s);
+    CHECK(all[0].self() == id);
+
+    gossip_test::replica_cluster<gossip_test::shop_replica> copy;
+    copy.seeds = {};
+    copy.add(1);
+    copy.disks[0].restore(gossip::stored_replica<shop_state>(all.disks[0].records()).backup());
+    copy.restart(0);
+    gossip_test::order(copy[0], 2);
+    const auto is_stored = [&] {
+        return copy[0].acknowledged(copy[0].latest(), gossip::by::majority_stored);
+    };
+    CHECK(copy.run_until(is_stored, 2s));
 }
 
 TEST_CASE("a member without seeds is ready only with its id, unless its voters stay away") {

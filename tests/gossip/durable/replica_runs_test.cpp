@@ -145,7 +145,7 @@ TEST_CASE("replicas replay the recorded datagrams") {
         world.run();
         all = joinery::wire::mix(all, world.trace());
     }
-    CHECK_MESSAGE(all == 16692810140035419168U, "see Recorded runs in tests/README.md");
+    CHECK_MESSAGE(all == 12407437050468422328U, "see Recorded runs in tests/README.md");
 }
 
 } // namespace replica_runs_test

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Has generated cases.
 // Replicas with an expiring_map, each of which expires it once a second by its own clock.
+#include "../support/replica_cluster.hpp"
 #include "../support/replica_store.hpp"
 #include "../support/seeds.hpp"
 
@@ -173,6 +174,26 @@ TEST_CASE("a restart expires nothing on event times, or in a map that the progra
     all.restart_all_later();
     all.pass(3s);
     for (std::size_t i = 0; i < cluster::size; ++i) CHECK(all.at(i).size() == 1);
+}
+
+TEST_CASE("a member without seeds that restarts with a fast clock expires nothing early") {
+    gossip_test::replica_cluster<replica> all;
+    all.step = 50ms;
+    all.seeds = {"n0"};
+    all.add(2);
+    std::array<std::uint64_t, 2> wall_ms{1'800'000'000'000, 1'800'000'000'000};
+    all.each_step = [&] {
+        for (std::size_t i = 0; i < 2; ++i) all[i].observe_wall(wall_ms[i] += 50);
+    };
+    all.run(3s);
+    wall_ms[0] += 50'000; // the lifetime is shorter than what a peer's clock tolerates
+    const auto stamp = all[0].next_stamp(wall_ms[0]);
+    all[0].update(&service::open, [&](auto& map, auto me) { return map.put(me, stamp, 1, 1); });
+    all.run(1s);
+    wall_ms[0] += 86'400'000;
+    all.restart(0);
+    all.run(5s);
+    CHECK(all[0].state().open.size() == 1);
 }
 
 TEST_CASE("moving horizons rebuild no index and leave nothing to repair") {

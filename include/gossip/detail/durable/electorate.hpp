@@ -14,6 +14,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -91,18 +92,24 @@ public:
     }
 
     /// The same where the cluster has `expected` members. While so many are live, it may forget
-    /// those that are not.
+    /// those that are not. These names do not vote, and have the incarnation 0 for that.
     bool follow_live(const roster& all, const std::string& self, std::size_t most,
                      std::size_t expected, bool may_forget) {
         decltype(names_) next;
-        for (const member_id each : all.live()) {
-            const peer& its = all.find(each)->known;
-            if (its.name != self) next[its.name] = (std::max)(next[its.name], its.incarnation);
-        }
-        if (!may_forget || next.size() + 1 < expected)
+        for (const member_id each : all.live()) next[all.find(each)->known.name] = 0;
+        next.erase(self);
+        if (!may_forget || next.size() + 1 < expected) {
+            const auto left = names_that_left(all);
             for (const auto& each : names_)
-                if (next.size() < most) next.insert(each);
+                if (next.size() < most && !left.contains(each.first)) next[each.first] = 0;
+        }
         return std::exchange(names_, next) != next;
+    }
+    /// For a backup, which may begin another cluster.
+    electorate only_voters() const {
+        electorate voters = *this;
+        std::erase_if(voters.names_, [](const auto& each) { return each.second == 0; });
+        return voters;
     }
 
     /// A count, each name and incarnation, and a hash of that.
@@ -131,6 +138,19 @@ public:
     }
 
 private:
+    /// The names whose latest run has said goodbye.
+    static std::set<std::string_view> names_that_left(const roster& all) {
+        std::map<std::string_view, const peer*> latest;
+        all.for_each([&](const member& each) {
+            if (!each.listed) return;
+            const peer*& its = latest[each.known.name];
+            if (its == nullptr || its->incarnation < each.known.incarnation) its = &each.known;
+        });
+        std::set<std::string_view> found;
+        for (const auto& [name, its] : latest)
+            if (its->status == member_status::left) found.insert(name);
+        return found;
+    }
     static crdt::replica_id goodbye_of(const std::string& name) {
         return crdt::replica_id::of(name, ~std::uint64_t{0});
     }

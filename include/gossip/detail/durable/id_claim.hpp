@@ -23,12 +23,13 @@ template <class Void = void> // so that only a program with a replica compiles i
 class id_claim {
 public:
     /// `expected` is identity::expect.
-    void begin(replica_turn<Void> with, std::size_t expected) {
+    void begin(replica_turn<Void> with, std::size_t expected, const electorate& voters) {
         auto& writer = with.writer;
         writer.claimed_id = std::exchange(writer.id, writer.new_id(with.peers, 0));
         number_ = std::exchange(writer.number, 0);
         witnesses_.emplace(*writer.claimed_id, writer.chance.next() | 1U, expected);
         knows_size_ = expected != 0;
+        had_voters_ = voters.size() != 0;
     }
     bool is_open() const { return witnesses_.has_value(); }
     /// Whether an update had better wait, since the missing answers may be on their way.
@@ -71,6 +72,8 @@ public:
     /// Precondition: the replica has caught up, so it has had time to meet the members.
     void resume_if_confirmed(replica_turn<Void> with, const electorate& voters) {
         if (!witnesses_ || !has_all_) return;
+        // A disk without voters may be an image from before there were any, so it needs an answer.
+        if (!had_voters_ && !witnesses_->has_any()) return;
         has_all_ = witnesses_->has_all(with.peers, voters); // it may have met another since
         if (!has_all_) return;
         witnesses_.reset();
@@ -97,7 +100,8 @@ private:
     std::uint64_t number_ = 0;
     std::uint64_t intervals_ = 0; ///< since the replica has caught up
     bool knows_size_ = false;
-    bool has_all_ = false; ///< at the last answer or interval
+    bool had_voters_ = false; ///< on the disk
+    bool has_all_ = false;    ///< at the last answer or interval
 };
 
 } // namespace joinery::gossip::detail

@@ -17,15 +17,14 @@ namespace joinery::gossip::detail {
 ///
 /// State      the records at the start; the mark of this run; the members' answers.
 /// Invariant  updates are withheld until the live members have answered, or one has and the others
-///            are overdue. If the disk may have been rolled back, the updates move to a new id. The
+///            are overdue. If any knows more than the disk did, the updates move to a new id. The
 ///            first one carries the mark, so a member that knows the mark has them through a copy
 ///            of the disk. Only a datagram ends the wait, never a tick.
 template <class Void = void> // so that only a program with a replica compiles it
 class lone_start {
 public:
     /// `expected` is identity::expect.
-    void begin(replica_turn<Void> with, shared_records disk, std::size_t expected, bool had_peers) {
-        had_peers_ = had_peers;
+    void begin(replica_turn<Void> with, shared_records disk, std::size_t expected) {
         auto& writer = with.writer;
         with.peers.reticent = true;
         disk_ = std::move(disk);
@@ -59,7 +58,7 @@ public:
         if (!witnesses_->has_all(with.peers, voters) && !witnesses_->is_overdue()) return;
         witnesses_.reset(); // an exception must not repeat the move
         // Updates that have left through a copy of the disk would count twice under a new id.
-        if (may_be_rolled_back() && most_.mark != mark_) move_to_new_id(with);
+        if (most_.number > number_ && most_.mark != mark_) move_to_new_id(with);
         disk_.reset();
         with.peers.reticent = false;
         with.state.spread_withheld();
@@ -70,11 +69,6 @@ public:
 private:
     static constexpr std::uint64_t max_mark = ~std::uint64_t{0} / 2 - 1;
 
-    /// A peer that knows the id, although the disk remembers no peer, shows that the disk has
-    /// forgotten something. Another peer may know more. An id without updates is not worth keeping.
-    bool may_be_rolled_back() const {
-        return most_.number > number_ || (!had_peers_ && (most_.number != 0 || number_ == 0));
-    }
     void move_to_new_id(replica_turn<Void> with) const {
         auto& writer = with.writer;
         writer.id = writer.new_id(with.peers, with.state.root().lo);
@@ -86,9 +80,7 @@ private:
         writer.renew_log();
         writer.hold_back(with.peers);
         writer.log.copy.reset(with.state.snapshot({}, true), writer.log.entries());
-        if (most_.number > number_) return with.report_rollback(most_.number, number_);
-        with.peers.tell(event_kind::new_incarnation).names = {
-            "the disk is from before this replica had peers"};
+        with.report_rollback(most_.number, number_);
     }
 
     shared_records disk_;      ///< null once it has concluded
@@ -97,7 +89,6 @@ private:
     std::uint64_t mark_ = 0;   ///< greater for each run
     std::optional<witnesses<Void>> witnesses_;
     testimony most_;
-    bool had_peers_ = false; ///< as far as the disk remembers
 };
 
 } // namespace joinery::gossip::detail

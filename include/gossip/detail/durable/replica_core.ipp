@@ -48,11 +48,7 @@ public:
         if (found.doubt.empty()) {
             writer_.id = found.id;
             writer_.number = state.numbers().get(found.id);
-            const bool awaits_peers = !was_caught_up_ || quorums_.members.size() != 0;
-            if (its.asks_first && awaits_peers) claim_.begin(with(state), who.expect);
-            if (its.asks_first && !awaits_peers)
-                lone_.begin(with(state), records, who.expect, had_members_);
-            if (claim_.is_open()) was_caught_up_ = false;
+            if (its.asks_first) question_id(state, records);
             if (writer_.log.needs_renewal())
                 writer_.renew_log();
             else
@@ -253,6 +249,17 @@ private:
         return {engine_.parts, peers(), writer_, state};
     }
     crdt::replica_id new_id(std::uint64_t happened) { return writer_.new_id(peers(), happened); }
+    /// The disk may have been rolled back, so its id may have updates that it lacks.
+    void question_id(replica_port& state, const shared_records& records) {
+        if (!was_caught_up_ || quorums_.members.size() != 0) {
+            claim_.begin(with(state), quorums_.expected(), quorums_.members);
+            was_caught_up_ = false;
+        } else if (!had_members_ && writer_.number == 0) {
+            writer_.id = new_id(0); // the state does not know the old one, so this costs nothing
+        } else {
+            lone_.begin(with(state), records, quorums_.expected());
+        }
+    }
     /// Without identity::expect, a new member learns it by catching up.
     bool knows_cluster_size() const {
         const auto behind = engine_.parts.behind;

@@ -24,10 +24,9 @@ namespace joinery::gossip::detail {
 template <class = void> // so that only a program with an engine compiles it
 class catch_up {
 public:
-    /// `is_replica`: majorities acknowledge writes, and an empty member may have lost its copy.
     catch_up(engine_parts& core, std::size_t expected, bool blank, bool has_presence,
              bool is_replica)
-        : expected_(expected), needs_read_quorum_(blank && is_replica) {
+        : expected_(expected), is_empty_replica_(blank && is_replica) {
         core.behind = 0;
         core.overheard.clear();
         if (awaited(core.peers) == 0) return;
@@ -178,26 +177,19 @@ private:
             return (each.second & standing::receiving) != 0 && !core.sender.serves(each.first);
         });
     }
-    /// Whether it has heard a member of each majority, among those that did not start empty.
-    bool has_read_quorum(const peer_table& peers) const {
-        const std::size_t size = awaited(peers) + 1;
-        std::size_t stored = 0;
-        for (const auto& each : heard_) stored += rank_of(each.second) != rank::blank ? 1U : 0U;
-        return stored >= size - size / 2;
-    }
     bool has_no_better_witness(const engine_parts& core) const {
         if (had_ < best() || (live_ != 0 && had_ == rank::none)) return false;
         if (had_ == rank::blank && is_a_peer_receiving(core)) return false;
+        const bool is_overdue = expected_ == 0 && live_ != 0 && steady_ >= seed_patience;
+        // Such a peer may lack an acknowledged write, which this member's lost disk had.
+        if (is_empty_replica_ && had_ == rank::restarted) return is_overdue;
         if (expected_ != 0 && heard_.size() + 1 >= expected_ && heard_.size() == live_) return true;
         if (steady_ < settling) return false;
-        if (live_ >= awaited(core.peers)) return true;
-        if (had_ == rank::restarted && (!needs_read_quorum_ || has_read_quorum(core.peers)))
-            return true;
-        return expected_ == 0 && live_ != 0 && steady_ >= seed_patience;
+        return had_ == rank::restarted || live_ >= awaited(core.peers) || is_overdue;
     }
 
     std::size_t expected_;
-    bool needs_read_quorum_;
+    bool is_empty_replica_;
     roster_wait roster_wait_;
     containers::tree_map<member_id, std::uint8_t> heard_; ///< the flags of its latest standing
     rank had_ = rank::none;

@@ -72,7 +72,7 @@ public:
             {owner, found_.id, found_.run, log.number, 0, {}}, found_.content, found_.kept};
         std::vector<stored_record> made;
         if (found_.is_joining) made.push_back({detail::joining_marker::record_name, {}});
-        made.push_back({detail::electorate::record_name, found_.members.encoded()});
+        made.push_back({detail::electorate::record_name, found_.members.only_voters().encoded()});
         made.push_back({log.name(), {}});
         made.push_back({detail::journal::usual_name, image.encoded()});
         return made;

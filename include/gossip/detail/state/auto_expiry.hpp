@@ -106,7 +106,7 @@ public:
             start_fields(member.state(), wall_ms, near_ms);
 
             // Members that round alike make the same delta, so one that has got it sends nothing.
-            const std::uint64_t horizon_ms = core.agreed_wall_ms() / 1000 * 1000;
+            const std::uint64_t horizon_ms = core.agreed_wall_ms(member.caught_up()) / 1000 * 1000;
             if (horizon_ms == expired_ms_ || core.run().is_leaving) return;
             is_expiring_ = true;
             try {
