@@ -231,6 +231,10 @@ TEST_CASE("a transfer on a slow link takes little more than the link needs, and 
     }
 }
 
+TEST_CASE("a member that catches up sends no further digests while a transfer runs") {
+    CHECK(play_scene("serial-join-9600", "seed=1").statistics["bytes_of_kind_1"] < 20'000);
+}
+
 TEST_CASE("a member that dies or goes deaf during a transfer on a slow link is declared dead") {
     for (const std::string victim : {"0", "1"}) {
         CAPTURE(victim);

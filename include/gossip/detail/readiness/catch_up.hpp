@@ -99,7 +99,7 @@ private:
         // Among new members nothing is missing, so digests only look for a better witness.
         if (had_ == rank::blank && best() == rank::blank)
             core.peers.schedule.send_digests_once(core.peers.now());
-        else if (live != 0)
+        else if (live != 0 && !core.receiver.is_receiving()) // digests would slow the transfer
             core.peers.report(incident::waiting);
         accept_shared_stamps(core);
         count_vain_repairs(core.peers);
