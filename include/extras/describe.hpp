@@ -32,7 +32,7 @@ inline std::string describe(const gossip::event& what) {
                 return "no room for the member at " + where + ": raise max_peers above " + amount;
             return "others reach the member at " + where +
                    ", but this one cannot: check the network between the two, in both directions";
-        case clock_differs:
+        case clock_ahead_of_peers:
             return "this clock is far ahead of the peers' clocks, so entries expire by theirs: set "
                    "the clock that is wrong";
         case presence_failed:

@@ -80,7 +80,7 @@ enum class event_kind : std::uint8_t {
                      ///< tick tries again; told once, until one succeeds
     /// This member's clock is more than max_ahead_ms ahead of all its peers' clocks. Its expiring
     /// maps follow theirs, and have got as far as `amount` milliseconds.
-    clock_differs,
+    clock_ahead_of_peers,
 };
 
 /// Something that the application may want to know.

@@ -113,7 +113,7 @@ public:
         next_interval_ = peers.now() + peers.settings.interval;
         peers.schedule.on_lag(peers.detector().lag(), peers.now());
         if (clocks.begin_interval(merger.wall_ms(), peers.settings) && peers.settings.auto_expire)
-            peers.tell(event_kind::clock_differs, clocks.limit_ms(peers.settings, false));
+            peers.tell(event_kind::clock_ahead_of_peers, clocks.limit_ms(peers.settings, false));
         batching_.begin_interval(peers.stats.updates);
         peers.payload.begin_interval(peers.stats);
         dissemination.begin_interval(peers, merger.is_quiet(peers, dissemination));

@@ -187,8 +187,8 @@ TEST_CASE("a clock that no peer agrees with expires nothing early") {
         net.run_for(1s);
     }
     CHECK(net.engine(1).state().tokens.size() == 1);
-    CHECK(count_of(take_events(net.engine(1)), event_kind::clock_differs) == 1);
-    CHECK(count_of(take_events(net.engine(0)), event_kind::clock_differs) == 0);
+    CHECK(count_of(take_events(net.engine(1)), event_kind::clock_ahead_of_peers) == 1);
+    CHECK(count_of(take_events(net.engine(0)), event_kind::clock_ahead_of_peers) == 0);
     ms = pass(net, ms, 2s);
     put(net.engine(1), 2, ms);
     pass(net, ms, 2s);

@@ -38,7 +38,7 @@ inline event_label label_of(gossip::event_kind kind) {
         case member_suspect: return {warning, "member_suspect"};
         case member_down: return {warning, "member_down"};
         case member_unreachable: return {warning, "member_unreachable"};
-        case clock_differs: return {warning, "clock_differs"};
+        case clock_ahead_of_peers: return {warning, "clock_ahead_of_peers"};
         case presence_failed: return {warning, "presence_failed"};
         case history_gap: return {warning, "history_gap"};
         case clock_too_far_ahead: return {warning, "clock_too_far_ahead"};
