@@ -25,11 +25,12 @@ TEST_CASE("a replica exchanges messages before its first answer, and while its d
     gossip_test::simulated_store disk;
     gossip::random chance(1);
     shop_replica before(who, settings);
+    gossip_test::order(before, 1);
     disk.sync(before, chance);
     who.stored = disk.records();
     shop_replica at(who, settings);
     REQUIRE(at.self() == before.self()); // so it asks first, and the puppet never answers
-    gossip_test::order(at, 1);
+    gossip_test::order(at, 2);
 
     gossip_test::puppet other({.name = "b", .address = "b"});
     other.take_messages();
