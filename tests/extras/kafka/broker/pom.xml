@@ -1,7 +1,7 @@
 <?xml version="1.0" encoding="UTF-8"?>
 <!-- SPDX-License-Identifier: Apache-2.0 -->
-<!-- Fetches the jars of Apache Kafka for tests/extras/kafka/kafka_broker.hpp into build/kafka:
-     mvn -q -B -f tests/extras/kafka/broker/pom.xml dependency:copy-dependencies -->
+<!-- Fetches the jars of Apache Kafka for tests/extras/kafka/kafka_broker.hpp into build/kafka.
+     scripts/setup runs it. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>joinery</groupId>
@@ -12,8 +12,8 @@
     <dependency>
       <groupId>org.apache.kafka</groupId>
       <artifactId>kafka_2.13</artifactId>
-      <!-- 4.4.0 can lose a commit when it is killed, see docs/extras/kafka.md. -->
-      <version>4.1.2</version>
+      <!-- 4.3.0 to 4.3.2 and 4.4.0 can lose a commit (KAFKA-20734), see docs/extras/kafka.md. -->
+      <version>4.2.2</version>
     </dependency>
   </dependencies>
   <build>
