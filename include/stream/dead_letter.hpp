@@ -35,7 +35,7 @@ struct dead_letter {
     std::string detail = {}; ///< what the job threw, or the range that was lost
     std::string bytes = {};  ///< of the record: any bytes, not always text
 
-    // A consumer also keeps the rest of the record, so that it can be sent again.
+    // A consumer also keeps the rest of the record.
     std::optional<std::string> key = {}; ///< nothing for a null key
     std::vector<std::pair<std::string, std::string>> headers = {};
     std::optional<stream::timestamp> timestamp = {};

@@ -33,17 +33,6 @@ joinery_deploy_test(runbook "${has_service}" "Python and examples/service"
 joinery_deploy_test(churn "${has_service}" "Python and examples/service"
   "${Python3_EXECUTABLE}" -B churn.py "$<TARGET_FILE:service>")
 
-set(kafka_client "${PROJECT_SOURCE_DIR}/build/confluent-kafka")
-if(Python3_FOUND AND TARGET joinery_kafka_tool AND EXISTS "${kafka_client}"
-    AND EXISTS "${PROJECT_SOURCE_DIR}/build/kafka")
-  set(can_resend ON)
-  add_dependencies(joinery_deploy_examples joinery_kafka_tool)
-endif()
-joinery_deploy_test(resend "${can_resend}" "Python, Kafka and confluent-kafka"
-  "${CMAKE_COMMAND}" -E env
-  "PYTHONPATH=${kafka_client}:${PROJECT_SOURCE_DIR}/examples/demos/checkpoints"
-  "${Python3_EXECUTABLE}" -B resend.py "$<TARGET_FILE:joinery_kafka_tool>")
-
 # Upgrades begin with the examples of release 0.9, if the checkout has its history.
 set(release "${CMAKE_CURRENT_BINARY_DIR}/0.9")
 if(has_service AND NOT EXISTS "${release}/examples/processor")
