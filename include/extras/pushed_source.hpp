@@ -116,6 +116,13 @@ public:
         return client_.position(partition);
     }
 
+protected:
+    using port_factory = std::function<std::unique_ptr<detail::source_port>()>;
+
+    /// For a source that keeps the records itself. A consumer reads through the port.
+    pushed_source(port_factory make_port, std::uint32_t partitions)
+        : partitions_(partitions), port_factory_(std::move(make_port)) {}
+
 private:
     friend detail::pushed_access;
 
@@ -163,8 +170,7 @@ private:
     std::size_t bytes_ = 0;
     std::optional<std::uint32_t> stray_; ///< a partition
     bool has_warned_ = false;
-    /// If it is set, a consumer reads through the port that it returns, and not from the queues.
-    std::function<std::unique_ptr<detail::source_port>()> port_factory_;
+    port_factory port_factory_;
 };
 
 } // namespace joinery::extras

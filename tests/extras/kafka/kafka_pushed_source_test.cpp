@@ -16,10 +16,10 @@
 #include <librdkafka/rdkafka.h>
 #include <map>
 #include <memory>
-#include <numeric>
 #include <optional>
 #include <stdexcept>
 #include <string>
+#include <type_traits>
 #include <vector>
 
 namespace kafka_broker_test {
@@ -36,6 +36,8 @@ public:
                          {"group.id", "own"},
                          {"enable.auto.commit", "false"},
                          {"auto.offset.reset", "error"},
+                         {"enable.partition.eof", "true"},
+                         {"check.crcs", "true"},
                          {"fetch.wait.max.ms", "20"},
                          {"log_level", "0"}});
         rd_kafka_conf_t* conf = rd_kafka_conf_new();
@@ -58,33 +60,31 @@ public:
         if (polled != nullptr) rd_kafka_message_destroy(polled);
         return is_pushed;
     }
-    joinery::stream::message next(kafka_pushed_source& source, std::uint32_t partition) const {
-        std::optional<joinery::stream::message> found;
-        REQUIRE(eventually([&] {
-            found = source.poll_message(partition);
-            if (!found) push_one(source);
-            return found.has_value();
-        }));
-        return found.value_or(joinery::stream::message{});
-    }
 
 private:
     rd_kafka_t* client_ = nullptr;
 };
 
-/// Partition 0 of a source with the brokers, as a consumer reads it.
-struct watched_partition {
-    explicit watched_partition(const std::string& topic,
-                               const std::string& address = broker().address())
-        : client({{"enable.partition.eof", "true"}, {"check.crcs", "true"}}, address),
+/// A source as a consumer reads it. It begins with partition 0.
+struct pushed_topic {
+    explicit pushed_topic(const std::string& topic, const std::string& address = broker().address())
+        : client({}, address),
           source(client.get(), topic, address, {.patience = 60s, .read_ahead = 0}),
           port(joinery::extras::detail::make_source_port(source)) {
-        REQUIRE(eventually([&] { return port->refresh() == 1; }));
-        port->assign({{0, {}}});
-        port->seek(0, {}, {});
-        REQUIRE_FALSE(port->poll(0));
+        REQUIRE(eventually([&] { return port->refresh() == source.partitions(); }));
+        restore({{0, 0}});
     }
 
+    void restore(const std::map<std::uint32_t, std::uint64_t>& offsets) const {
+        std::map<std::uint32_t, joinery::extras::detail::read_position> positions;
+        for (const auto& [partition, offset] : offsets)
+            positions[partition] = {.offset = offset, .last = offset}; // no record to compare
+        port->assign(positions);
+        for (const auto& [partition, position] : positions) {
+            port->seek(partition, position, {});
+            REQUIRE_FALSE(port->poll(partition));
+        }
+    }
     joinery::extras::detail::kafka_message poll_client() const {
         joinery::extras::detail::kafka_message polled;
         REQUIRE(eventually([&] {
@@ -93,14 +93,14 @@ struct watched_partition {
         }));
         return polled;
     }
-    std::uint64_t next_offset() {
+    joinery::stream::message next(std::uint32_t partition = 0) {
         std::optional<joinery::stream::message> found;
         REQUIRE(eventually([&] {
-            found = port->poll(0);
+            found = port->poll(partition);
             if (!found) client.push_one(source);
             return found.has_value();
         }));
-        return found.value_or(joinery::stream::message{}).offset;
+        return found.value_or(joinery::stream::message{});
     }
 
     own_client client;
@@ -119,60 +119,55 @@ TEST_CASE("Kafka: a client of one's own reads the partitions and offsets that ar
             producer.send("pushed", p, value + std::to_string(p), "key", 5000, "trace");
     producer.flush();
 
-    const own_client client;
-    kafka_pushed_source source(client.get(), "pushed");
-    CHECK(source.partitions() == 2);
-    source.assign({{0, 1}});
-    const joinery::stream::message first = client.next(source, 0);
+    pushed_topic topic("pushed");
+    CHECK(topic.source.partitions() == 2);
+    topic.restore({{0, 1}});
+    const joinery::stream::message first = topic.next(0);
     CHECK(spelled(first) == "key=b0 trace:trace");
     CHECK(first.offset == 1);
     CHECK(first.timestamp == joinery::stream::timestamp(5s));
 
-    source.assign({{0, std::nullopt}, {1, 2}}); // a restore goes back, and adds a partition
-    CHECK(client.next(source, 0).bytes == "a0");
-    CHECK(client.next(source, 1).bytes == "c1");
-    source.assign({{1, 0}});
-    for (const char* value : {"a1", "b1", "c1"}) CHECK(client.next(source, 1).bytes == value);
-    CHECK_FALSE(client.push_one(source));
-    CHECK_FALSE(source.poll_warning(1));
+    topic.restore({{0, 0}, {1, 2}}); // it goes back, and adds a partition
+    CHECK(topic.next(0).bytes == "a0");
+    CHECK(topic.next(1).bytes == "c1");
+    topic.restore({{1, 0}});
+    for (const char* value : {"a1", "b1", "c1"}) CHECK(topic.next(1).bytes == value);
+    CHECK_FALSE(topic.port->poll_warning(1));
+    // The digests in the stored positions of pushed sources cover only a record's value.
+    CHECK_FALSE(topic.port->has_stable_metadata());
 }
 
-TEST_CASE("Kafka: a full queue pauses a client of one's own, which resumes without a gap") {
+TEST_CASE("Kafka: a client of one's own is refused with a setting that would lose or damage "
+          "records") {
+    // Only the source's own clients can notice a recreated topic.
+    CHECK_FALSE(std::is_constructible_v<kafka_pushed_source, rd_kafka_t*, std::string>);
+
     if (!extras_test::has_kafka()) return;
-    constexpr std::size_t records = 300;
-    extras_test::kafka_producer producer(broker().address());
-    producer.make("paused");
-    for (std::size_t i = 0; i < records; ++i) producer.send("paused", 0, std::string(10'000, 'x'));
-    producer.flush();
-
-    const own_client client;
-    kafka_pushed_source source(client.get(), "paused");
-    source.assign({{0, std::nullopt}});
-    REQUIRE(eventually([&] { return client.push_one(source); }));
-    std::size_t queued = 1;
-    while (client.push_one(source)) ++queued;
-    CHECK(queued < records / 2);
-
-    std::vector<std::uint64_t> offsets, wanted(records);
-    std::iota(wanted.begin(), wanted.end(), 0);
-    while (offsets.size() < records) offsets.push_back(client.next(source, 0).offset);
-    CHECK(offsets == wanted);
+    extras_test::kafka_producer(broker().address()).make("unsafe");
+    const client_settings defaults{{"auto.offset.reset", "latest"},
+                                   {"enable.partition.eof", "false"},
+                                   {"check.crcs", "false"},
+                                   {"enable.auto.commit", "true"}};
+    for (const auto& setting : defaults) {
+        const own_client client(client_settings{setting});
+        CHECK_THROWS_WITH_AS(kafka_pushed_source(client.get(), "unsafe", broker().address()),
+                             doctest::Contains(setting.first.c_str()), std::invalid_argument);
+    }
 }
 
-TEST_CASE("Kafka: a client of one's own must not skip records, subscribe, or lack its topic") {
+TEST_CASE("Kafka: a client of one's own must not subscribe, or lack its topic") {
     if (!extras_test::has_kafka()) return;
+    CHECK_THROWS_AS(pushed_topic("absent"), joinery::stream::source_failure);
+
     extras_test::kafka_producer(broker().address()).make("refusals");
-    const own_client resetting(client_settings{{"auto.offset.reset", "earliest"}});
-    CHECK_THROWS_AS(kafka_pushed_source(resetting.get(), "refusals"), std::invalid_argument);
-
-    const own_client client;
-    CHECK_THROWS_AS(kafka_pushed_source(client.get(), "absent"), joinery::stream::source_failure);
-    kafka_pushed_source source(client.get(), "refusals");
+    const pushed_topic topic("refusals");
+    topic.restore({});
     rd_kafka_topic_partition_list_t* topics = rd_kafka_topic_partition_list_new(1);
     rd_kafka_topic_partition_list_add(topics, "refusals", RD_KAFKA_PARTITION_UA);
-    CHECK(rd_kafka_subscribe(client.get(), topics) == RD_KAFKA_RESP_ERR_NO_ERROR);
+    CHECK(rd_kafka_subscribe(topic.client.get(), topics) == RD_KAFKA_RESP_ERR_NO_ERROR);
     rd_kafka_topic_partition_list_destroy(topics);
-    CHECK_THROWS_WITH(source.assign({{0, 0}}), doctest::Contains("must not subscribe"));
+    topic.port->seek(0, {}, {});
+    CHECK_THROWS_WITH(topic.port->poll(0), doctest::Contains("must not subscribe"));
 }
 
 TEST_CASE("Kafka: a pushed record tells a null key or value from an empty one") {
@@ -183,42 +178,38 @@ TEST_CASE("Kafka: a pushed record tells a null key or value from an empty one") 
     producer.send_nullable("pushed-nulls", "", nullptr);
     producer.flush();
 
-    const own_client client;
-    kafka_pushed_source source(client.get(), "pushed-nulls");
-    source.assign({{0, 0}});
+    pushed_topic topic("pushed-nulls");
     for (const bool is_tombstone : {false, true}) {
-        const joinery::stream::message record = client.next(source, 0);
+        const joinery::stream::message record = topic.next();
         CHECK(record.has_null_key == !is_tombstone);
         CHECK(record.has_null_value == is_tombstone);
     }
 }
 
-TEST_CASE("Kafka: a watched source passes a skipped record, but none that is only polled") {
+TEST_CASE("Kafka: a pushed source passes a skipped record, but none that is only polled") {
     if (!extras_test::has_kafka()) return;
     extras_test::kafka_producer producer(broker().address());
     producer.make("skipped");
     producer.publish("skipped", 2);
-    CHECK_THROWS_WITH(kafka_pushed_source(own_client().get(), "skipped", broker().address()),
-                      doctest::Contains("enable.partition.eof=true"));
 
-    watched_partition partition("skipped");
-    const auto first = partition.poll_client(), second = partition.poll_client();
-    const auto end = partition.poll_client();
-    CHECK(partition.source.skip(first.get()));
+    pushed_topic topic("skipped");
+    const auto first = topic.poll_client(), second = topic.poll_client();
+    const auto end = topic.poll_client();
+    CHECK(topic.source.skip(first.get()));
     REQUIRE(eventually([&] {
-        CHECK_FALSE(partition.port->poll(0));
-        return partition.port->polled_until(0) && partition.port->end_offset(0) == 2U;
+        CHECK_FALSE(topic.port->poll(0));
+        return topic.port->polled_until(0) && topic.port->end_offset(0) == 2U;
     }));
-    CHECK(partition.port->polled_until(0) == 1U);
-    CHECK(partition.port->is_awaited(0, 1));
+    CHECK(topic.port->polled_until(0) == 1U);
+    CHECK(topic.port->is_awaited(0, 1));
 
-    CHECK(partition.source.push(second.get()));
-    CHECK(partition.source.push(end.get()));
-    CHECK(partition.next_offset() == 1);
-    CHECK(eventually([&] { return !partition.port->poll(0) && partition.port->caught_up(0); }));
+    CHECK(topic.source.push(second.get()));
+    CHECK(topic.source.push(end.get()));
+    CHECK(topic.next().offset == 1);
+    CHECK(eventually([&] { return !topic.port->poll(0) && topic.port->caught_up(0); }));
 }
 
-TEST_CASE("Kafka: a full batch stops a watched client, whose poll then does not hold up records") {
+TEST_CASE("Kafka: a full batch stops a client of one's own, whose poll then holds up no record") {
     if (!extras_test::has_kafka()) return;
     constexpr std::uint64_t records = 200;
     extras_test::kafka_producer producer(broker().address());
@@ -227,39 +218,39 @@ TEST_CASE("Kafka: a full batch stops a watched client, whose poll then does not 
         producer.send("batches", 0, std::string(10'000, 'x'));
     producer.flush();
 
-    watched_partition partition("batches");
-    REQUIRE(eventually([&] { return partition.client.push_one(partition.source); }));
+    pushed_topic topic("batches");
+    REQUIRE(eventually([&] { return topic.client.push_one(topic.source); }));
     std::uint64_t pushed = 1;
-    while (partition.client.push_one(partition.source)) ++pushed;
+    while (topic.client.push_one(topic.source)) ++pushed;
     CHECK(pushed < records / 2);
     for (std::uint64_t offset = 0; offset < records; ++offset)
-        REQUIRE(partition.next_offset() == offset);
+        REQUIRE(topic.next().offset == offset);
 
     producer.publish("batches", 2);
     for (joinery::extras::detail::kafka_message polled;
          !polled || polled->offset < static_cast<std::int64_t>(records + 2);) {
-        polled = partition.poll_client();
-        partition.source.push(polled.get());
+        polled = topic.poll_client();
+        topic.source.push(polled.get());
     }
-    REQUIRE(partition.next_offset() == records);
+    REQUIRE(topic.next().offset == records);
     const auto began = std::chrono::steady_clock::now();
-    CHECK(rd_kafka_consumer_poll(partition.client.get(), 20'000) == nullptr);
+    CHECK(rd_kafka_consumer_poll(topic.client.get(), 20'000) == nullptr);
     CHECK(std::chrono::steady_clock::now() - began < 10s);
 }
 
-TEST_CASE("the watched client of librdkafka 2.8" * doctest::skip()) {
+TEST_CASE("the own client of librdkafka 2.8" * doctest::skip()) {
     REQUIRE(std::string(rd_kafka_version_str()).starts_with("2.8."));
     const std::string address = extras_test::read_file("address");
     extras_test::kafka_producer producer(address);
     producer.make("steady");
-    watched_partition partition("steady", address);
+    pushed_topic topic("steady", address);
 
     std::vector<std::chrono::steady_clock::duration> delays;
     for (std::uint64_t offset = 0; offset < 15; ++offset) {
         producer.send("steady", 0, std::string(10'000, 'x'));
         producer.flush();
         const auto sent = std::chrono::steady_clock::now();
-        REQUIRE(partition.next_offset() == offset);
+        REQUIRE(topic.next().offset == offset);
         delays.push_back(std::chrono::steady_clock::now() - sent);
     }
     std::ranges::sort(delays);
@@ -277,12 +268,12 @@ TEST_CASE("Kafka: with librdkafka 2.8, the check of a batch does not wait for a 
         if (each.path().filename().string().starts_with("librdkafka"))
             std::filesystem::create_symlink(each, folder.path() / "librdkafka.so.1");
 
-    auto reader = run_case("the watched client of librdkafka 2.8", folder.path(),
-                           broker().address(), {"LD_LIBRARY_PATH=" + folder.path().string()});
+    auto reader = run_case("the own client of librdkafka 2.8", folder.path(), broker().address(),
+                           {"LD_LIBRARY_PATH=" + folder.path().string()});
     CHECK_MESSAGE(reader.wait() == 0, reader.output());
 }
 
-TEST_CASE("Kafka: a watched source stops at a damaged record if its client verifies checksums") {
+TEST_CASE("Kafka: a pushed source stops at a damaged record") {
     if (!extras_test::has_kafka()) return;
     extras_test::kafka_producer producer(broker().address());
     producer.make("pushed-damage");
@@ -290,30 +281,13 @@ TEST_CASE("Kafka: a watched source stops at a damaged record if its client verif
     producer.flush();
     flip_bit("pushed-damage");
 
-    watched_partition partition("pushed-damage");
+    pushed_topic topic("pushed-damage");
     const auto has_record = [&] {
-        partition.client.push_one(partition.source);
-        return partition.port->poll(0).has_value();
+        topic.client.push_one(topic.source);
+        return topic.port->poll(0).has_value();
     };
     CHECK_THROWS_WITH_AS(eventually(has_record), doctest::Contains("CRC"),
                          joinery::stream::source_failure);
-}
-
-TEST_CASE("Kafka: a watched source warns once if its client verifies no checksums") {
-    if (!extras_test::has_kafka()) return;
-    extras_test::kafka_producer(broker().address()).make("unverified", {}, 2);
-    for (const std::string verifies : {"false", "true"}) {
-        const own_client client({{"enable.partition.eof", "true"}, {"check.crcs", verifies}});
-        kafka_pushed_source source(client.get(), "unverified", broker().address());
-        const auto port = joinery::extras::detail::make_source_port(source);
-        REQUIRE(eventually([&] { return port->refresh() == 2; }));
-
-        // A worker asks only about the partitions that it owns.
-        const std::string warning = port->poll_warning(1).value_or("");
-        CHECK((warning.find("check.crcs=true") != std::string::npos) == (verifies == "false"));
-        CHECK_FALSE(port->poll_warning(1));
-        CHECK_FALSE(port->poll_warning(0));
-    }
 }
 
 } // namespace kafka_broker_test

@@ -149,10 +149,9 @@ def deleted_records_that_were_left_out_are_no_loss(topic: Topic) -> None:
     expect(job.await_rows(2), ["first", "second"], "the output")
 
 
-def a_job_changes_its_client_and_leaves_out_its_last_record(topic: Topic) -> None:
+def a_restarted_job_leaves_out_its_last_record(topic: Topic) -> None:
     job = Copy(topic)
-    for offset, client in enumerate(["unwatched", "pushed", "unwatched", "pushed"]):
-        job.client = client
+    for offset in range(4):
         topic.write(1)
         rows = job.copy_until(offset + 1, "--drop", str(offset - 1))
     expect(rows, numbers(0, 1, 2, 3), "the output")
@@ -229,5 +228,5 @@ SCENES = [
     Scene(a_group_without_offsets_is_named),
     Scene(an_added_topic_starts_at_its_group),
     Scene(deleted_records_that_were_left_out_are_no_loss, "pushed"),
-    Scene(a_job_changes_its_client_and_leaves_out_its_last_record, "pushed"),
+    Scene(a_restarted_job_leaves_out_its_last_record, "pushed"),
 ]

@@ -5,8 +5,7 @@
 //                  into --postgres WHERE. It prints a line for each row that it writes.
 //   --copy TOPIC   copies its values to the topic --to, but not while the file "hold" exists. See
 //                  `copier` for its further options.
-//   --client C     "source" for kafka_source, "pushed" for a kafka_pushed_source with the brokers,
-//                  or "unwatched" for one without
+//   --client C     "source" for kafka_source, or "pushed" for kafka_pushed_source
 //
 // To be compiled only once, the example is this program too, when it is called by that name.
 //
@@ -71,14 +70,13 @@ public:
     user_client(extras::host& host, const extras::kafka_source_options& options)
         : broker_(host.argument("kafka")),
           options_(options),
-          is_watched_(host.argument("client") == "pushed"),
           skipped_(host.argument("skip", "")),
           dropped_(host.argument("drop", "")) {
         rd_kafka_conf_t* conf = rd_kafka_conf_new();
         rd_kafka_conf_set(conf, "bootstrap.servers", broker_.c_str(), nullptr, 0);
         rd_kafka_conf_set(conf, "group.id", "unused", nullptr, 0);
         rd_kafka_conf_set(conf, "enable.auto.commit", "false", nullptr, 0);
-        rd_kafka_conf_set(conf, "enable.partition.eof", is_watched_ ? "true" : "false", nullptr, 0);
+        rd_kafka_conf_set(conf, "enable.partition.eof", "true", nullptr, 0);
         rd_kafka_conf_set(conf, "auto.offset.reset", "error", nullptr, 0);
         rd_kafka_conf_set(conf, "check.crcs", "true", nullptr, 0);
         rd_kafka_conf_set(conf, "log_level", "0", nullptr, 0);
@@ -87,8 +85,7 @@ public:
     }
 
     extras::pushed_source& open(const std::string& topic) {
-        return is_watched_ ? sources_.emplace_back(client_.get(), topic, broker_, options_)
-                           : sources_.emplace_back(client_.get(), topic);
+        return sources_.emplace_back(client_.get(), topic, broker_, options_);
     }
     void run(extras::consumer<session>& loop) {
         while (loop.step()) {
@@ -114,7 +111,6 @@ private:
 
     std::string broker_;
     extras::kafka_source_options options_;
-    bool is_watched_;
     std::string skipped_, dropped_;
     std::unique_ptr<rd_kafka_t, decltype(&rd_kafka_destroy)> client_{nullptr, rd_kafka_destroy};
     std::deque<extras::kafka_pushed_source> sources_;

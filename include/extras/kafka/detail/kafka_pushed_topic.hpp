@@ -31,9 +31,6 @@ public:
           read_ahead_(options.read_ahead),
           client_partitions_(partitions) {
         context_.is_complete = options.complete;
-        if (!context_.user.has_setting("check.crcs", "true"))
-            warning_ = "the program's client of the topic " + context_.user.topic() +
-                       " lacks check.crcs=true, so a damaged record would reach the handler";
     }
 
     void push(const rd_kafka_message_t& message, bool is_left_out) {
@@ -77,7 +74,6 @@ public:
     bool keeps_records(std::uint32_t /*p*/) const { return context_.watch.keeps_records(); }
     bool is_unreachable(std::uint32_t p) { return context_.watch.status_of(p).is_unreachable; }
     std::optional<std::string> poll_warning(std::uint32_t p) {
-        if (warning_) return std::exchange(warning_, std::nullopt);
         return context_.watch.poll_warning(p);
     }
     std::optional<std::uint64_t> end_offset(std::uint32_t p) const {
@@ -100,7 +96,6 @@ private:
     std::uint32_t client_partitions_; ///< the program's client cannot fetch any others
     std::uint32_t partitions_ = 0;
     std::map<std::uint32_t, kafka_pushed_reader> readers_;
-    std::optional<std::string> warning_; ///< for whichever partition this worker asks about first
 };
 
 /// What a consumer does differently with a kafka_pushed_topic than with other live sources.

@@ -24,11 +24,15 @@ public:
         : client_(client), topic_(std::move(topic)) {}
 
     const std::string& topic() const { return topic_; }
-    bool has_setting(const char* name, const std::string& value) const {
+    /// Throws std::invalid_argument, which names the `consequence` of another value.
+    void require_setting(const std::string& name, const std::string& value,
+                         const std::string& consequence) const {
         std::array<char, 16> found{};
         std::size_t size = found.size();
-        rd_kafka_conf_get(rd_kafka_conf(client_), name, found.data(), &size);
-        return found.data() == value;
+        rd_kafka_conf_get(rd_kafka_conf(client_), name.c_str(), found.data(), &size);
+        if (found.data() != value)
+            throw std::invalid_argument("kafka_pushed_source: set " + name + '=' + value + ", or " +
+                                        consequence);
     }
     /// Waits for a broker. Returns 0 if there is no answer, or no such topic.
     std::uint32_t ask_partitions(int timeout_ms) const {
@@ -63,10 +67,6 @@ public:
     }
     void unassign(const partition_offsets& offsets) const {
         check(rd_kafka_incremental_unassign(client_, list_of(offsets).get()));
-    }
-    void pause(std::uint32_t partition, bool is_paused) const {
-        const partition_list one = list_of({{partition, {}}});
-        (is_paused ? rd_kafka_pause_partitions : rd_kafka_resume_partitions)(client_, one.get());
     }
     /// The next poll that finds no message returns at once.
     void interrupt_poll() const {
