@@ -119,6 +119,7 @@ joinery_extra(jobs kafka_broker kafka sqlite
   WITH kafka_consumer_test.cpp kafka_pushed_source_test.cpp kafka_seek_test.cpp
     kafka_sink_broker_test.cpp kafka_sink_sharing_test.cpp kafka_slow_test.cpp)
 joinery_extra(jobs kafka_failover kafka) # it runs the job of kafka_broker_test.cpp
+joinery_extra(jobs kafka_lost_marker kafka)
 joinery_extra(jobs kafka_source kafka THREADS)
 joinery_extra(jobs locate_zone cctz)
 joinery_extra(jobs logs zlib)

@@ -52,6 +52,8 @@ struct kafka_sink_options {
 ///            S of NAME.shard-keys; the dead letters in NAME.dead-letters.
 /// Invariant  a transaction commits only if the last committed key before its own, in the log, is
 ///            the step's `from`.
+/// Invariant  no transaction begins before the last one's key has its marker. A marker decides all
+///            open rows of its producer, so an abort would discard a commit whose markers are lost.
 /// Cost       a step is one transaction, and read_key one request. A producer has a few threads
 ///            and connections; it is closed when its slot has not been used for a minute.
 class kafka_sink {
@@ -189,8 +191,8 @@ private:
     // Whether the slot's key is `from`. If so, the slot has a writer.
     bool prepare(slot_state& state, const stream::sink_key& from) {
         const bool is_settled = state.log.catch_up();
-        if (state.writer && (!is_settled || state.log.key() != state.own_key))
-            back_off(state, "it was fenced");
+        if (state.writer && !is_settled) back_off(state, "a transaction is open among its keys");
+        if (state.writer && state.log.key() != state.own_key) back_off(state, "it was fenced");
         if (is_settled && state.log.key() != from) return false;
         if (!state.writer) fence(state);
         return state.log.key() == from;

@@ -45,22 +45,22 @@ public:
     std::int32_t partition() const { return partition_; }
     const stream::sink_key& key() const { return key_; }
 
-    /// Reads all that was committed before the call. False if a transaction is open, which may have
-    /// been committed already.
+    /// Reads all that was committed before the call, and awaits the marker of this process's last
+    /// commit. False if a transaction is open, which may have been committed already.
     bool catch_up() {
         const std::int64_t end = topics_.ask_high_watermark(name_, partition_);
-        return read_to(end + 1 == next_ ? next_ : end); // our last marker may be on its way
-    }
-    /// The same, but it also awaits the marker of this process's last commit.
-    bool catch_up_with_marker() {
-        const std::int64_t end = topics_.ask_high_watermark(name_, partition_);
-        return end + 1 == next_ ? is_stable(end) : read_to(end);
+        if (end + 1 != next_) return read_to(end);
+        if (is_stable(end, timeout_)) return true;
+        // If the broker has lost that marker, an abort may take its place. Only the log can tell.
+        key_.clear();
+        next_ = 0;
+        return false;
     }
     /// As catch_up(), up to an offset.
     bool read_to(std::int64_t end) {
         if (end < next_) fail("it ends before keys that were read: was the topic made anew?");
         if (end == next_) return true;
-        if (!is_stable(end)) return false;
+        if (!is_stable(end, marker_wait)) return false;
         const std::int64_t start = ask_offset(RD_KAFKA_OFFSET_BEGINNING);
         const std::int64_t least = (std::max)(start, next_);
         std::optional<stream::sink_key> last;
@@ -86,7 +86,7 @@ public:
     }
 
 private:
-    // For the marker of a commit. One thread serves all slots, so it waits once for a transaction.
+    // For another writer's marker. One thread serves all slots, so it waits once for a transaction.
     static constexpr std::chrono::milliseconds marker_wait{500};
 
     struct fetching {
@@ -100,15 +100,15 @@ private:
     }
 
     std::int64_t ask_offset(std::int64_t which) {
-        return topics_.ask_offset(reader_, name_, partition_, which);
+        return topics_.ask_offsets(reader_, name_, {&partition_, 1}, which).front();
     }
 
     // Whether all transactions before `end` are decided.
-    bool is_stable(std::int64_t end) {
+    bool is_stable(std::int64_t end, std::chrono::milliseconds patience) {
         // The reader may not have heard of the partition yet.
         if (const auto error = reader_.ask_layout(topic_.get(), timeout_).error)
             kafka_throw(reader_, error, "read " + place());
-        for (const auto until = clock::now() + marker_wait;;) {
+        for (const auto until = clock::now() + patience;;) {
             const std::int64_t stable = ask_offset(RD_KAFKA_OFFSET_END);
             if (stable >= end) return true;
             if (clock::now() >= until) held_at_ = stable;

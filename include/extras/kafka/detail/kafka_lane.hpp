@@ -104,7 +104,7 @@ private:
 
     kafka_outcome read(stream::sink_slot slot) {
         kafka_key_log& log = log_of(slot);
-        const bool is_settled = log.catch_up_with_marker();
+        const bool is_settled = log.catch_up();
         return {.key = log.key(), .is_open = !is_settled};
     }
     kafka_outcome check(stream::sink_slot slot) {
@@ -137,6 +137,8 @@ private:
         for (const auto& each : steps)
             if (each.step.slot.index() >= known_partitions_)
                 known_partitions_ = writer_->await_partition(key_topic_, each.step.slot.index());
+        // The planner does not read the keys that this producer has committed.
+        context_.topics->await_markers(key_topic_, writer_->key_offsets());
         writer_->begin();
         for (const auto& each : steps) send_key(each.step);
         const auto send_rows = [&](const auto& step, std::size_t first, std::size_t end) {

@@ -287,7 +287,7 @@ private:
             const Step& step = lane.steps.front().step;
             slot_state& state = states_.at(step.slot);
             state.key = step.to;
-            // Only this producer is sure to write after its marker. For another, a read awaits it.
+            // This producer awaits its marker before it writes. For another, a read awaits it.
             if (lane.purpose != task::share) state.key.reset();
             clear_failure(state);
             answer_first(lane, step.to);

@@ -14,11 +14,14 @@
 #include <librdkafka/rdkafka.h>
 #include <map>
 #include <mutex>
+#include <ranges>
+#include <span>
 #include <stdexcept>
 #include <string>
 #include <string_view>
 #include <thread>
 #include <utility>
+#include <vector>
 
 namespace joinery::extras::detail {
 
@@ -149,18 +152,35 @@ public:
     }
 
     std::int64_t ask_high_watermark(const std::string& name, std::int32_t p) {
-        return ask_offset(client_, name, p, RD_KAFKA_OFFSET_END);
+        return ask_offsets(client_, name, {&p, 1}, RD_KAFKA_OFFSET_END).front();
+    }
+    /// Waits until a marker follows each of these committed records, which are given by partition.
+    void await_markers(const std::string& name, std::map<std::int32_t, std::int64_t> records) {
+        for (const auto until = clock::now() + timeout_; !records.empty();) {
+            const std::vector<std::int32_t> asked(std::from_range, std::views::keys(records));
+            const auto ends = ask_offsets(client_, name, asked, RD_KAFKA_OFFSET_END);
+            for (const auto [partition, end] : std::views::zip(asked, ends))
+                if (end > records.at(partition) + 1) records.erase(partition);
+            if (records.empty()) return;
+            if (clock::now() >= until)
+                throw stream::store_failure("Kafka has not written the last commit's marker to "
+                                            "partition " +
+                                            std::to_string(records.begin()->first) +
+                                            " of the topic " + name);
+            pause();
+        }
     }
     /// As kafka_handle::ask_offsets, with retries.
-    std::int64_t ask_offset(kafka_handle& by, const std::string& name, std::int32_t p,
-                            std::int64_t which) const {
+    std::vector<std::int64_t> ask_offsets(kafka_handle& by, const std::string& name,
+                                          std::span<const std::int32_t> partitions,
+                                          std::int64_t which) const {
         for (const auto until = clock::now() + timeout_;; pause()) {
             // In shorter tries, since a leader that is silent may have a successor.
-            const auto found =
-                by.ask_offsets(name, {&p, 1}, which, (std::min)(left(until), timeout_ / 4));
+            auto found =
+                by.ask_offsets(name, partitions, which, (std::min)(left(until), timeout_ / 4));
             if (found.error == RD_KAFKA_RESP_ERR_NO_ERROR) {
                 by.take_connection_error(); // it is over
-                return found.of[0];
+                return std::move(found.of);
             }
             if (clock::now() >= until) kafka_throw(by, found.error, "read the topic " + name);
         }

@@ -162,6 +162,8 @@ public:
         const auto found = receipt_.key_offsets.find(partition);
         return found == receipt_.key_offsets.end() ? -1 : found->second;
     }
+    /// All of them by partition, until the next transaction begins.
+    const std::map<std::int32_t, std::int64_t>& key_offsets() const { return receipt_.key_offsets; }
 
     void commit() {
         check(rd_kafka_commit_transaction(client_.get(), kafka_timeout(timeout_)),
