@@ -63,35 +63,17 @@ public:
         send(topic, key, value, std::span(headers.begin(), headers.size()));
     }
     /// Adds a message that may have a timestamp and a partition.
-    void send(const message& next) {
-        rethrow();
-        try {
-            detail::kafka_writer::row row{next.topic, next.key, next.value, next.headers};
-            row.timestamp = timestamp_of(next);
-            if (last_topic_ != next.topic) {
-                topics_.provide(next.topic);
-                last_topic_ = next.topic;
-            }
-            if (next.partition) {
-                topics_.require_partition(next.topic, *next.partition);
-                row.partition = static_cast<std::int32_t>(*next.partition);
-            }
-            writer_.send(row);
-        } catch (...) {
-            failure_ = std::current_exception();
-            throw;
-        }
-    }
+    void send(const message& next) { add(next, false); }
 
     /// Adds a message with the values as a JSON array. Its key is the slot, such as "shard-0", so
-    /// the rows of a slot stay in order; a compacted topic needs send().
+    /// the rows of a slot stay in order. A compacted topic is a sink_error: it needs send().
     template <class... Values>
         requires(sizeof...(Values) > 0)
     void insert(std::string_view topic, const Values&... values) {
         std::string row;
         for (const detail::sink_value& each : detail::values_of(values...))
             row += (row.empty() ? '[' : ',') + json(each);
-        send(topic, slot_, row + ']');
+        add({topic, slot_, row + ']'}, true);
     }
 
 private:
@@ -111,8 +93,40 @@ private:
         return '"' + containers::to_hex(value.text, containers::upper_hex_digits) + '"';
     }
 
-    void send(std::string_view topic, const stream::dead_letter& letter) {
+    void add(const message& next, bool has_slot_key) {
+        rethrow();
+        try {
+            detail::kafka_writer::row row{next.topic, next.key, next.value, next.headers};
+            row.timestamp = timestamp_of(next);
+            provide(next.topic);
+            if (has_slot_key) refuse_compaction("use send, and give each row its key");
+            if (next.partition) {
+                topics_.require_partition(next.topic, *next.partition);
+                row.partition = static_cast<std::int32_t>(*next.partition);
+            }
+            writer_.send(row);
+        } catch (...) {
+            failure_ = std::current_exception();
+            throw;
+        }
+    }
+    void provide(std::string_view topic) {
+        if (last_topic_ == topic) return;
         topics_.provide(topic);
+        is_last_compacted_ = topics_.is_compacted(topic);
+        last_topic_ = topic;
+    }
+    // For a message to the last topic that has the slot as its key.
+    void refuse_compaction(std::string_view remedy) const {
+        if (!is_last_compacted_) return;
+        throw sink_error("the topic " + last_topic_.value_or("") +
+                         " is compacted, so it would keep only the last message of " +
+                         std::string(slot_) + ": " + std::string(remedy));
+    }
+
+    void send(std::string_view topic, const stream::dead_letter& letter) {
+        provide(topic);
+        refuse_compaction("set its cleanup.policy to delete");
         writer_.send(
             detail::kafka_dead_letter(topic, slot_, letter, writer_.size_limit(topic)).row());
     }
@@ -136,6 +150,7 @@ private:
     detail::kafka_writer& writer_;
     std::string_view slot_;
     std::optional<std::string> last_topic_; ///< which is known to exist
+    bool is_last_compacted_ = false;
     std::exception_ptr failure_;
 };
 

@@ -241,6 +241,35 @@ TEST_CASE("Kafka: what a sink can never write ends the run with the cause, and l
                          extras::sink_error);
 }
 
+TEST_CASE("Kafka: rows and dead letters that share a key are refused by a compacted topic") {
+    if (!extras_test::has_kafka()) return;
+    kafka_producer producer(broker().address());
+    producer.make("table-only", {{"cleanup.policy", "compact"}});
+    producer.make("table-both", {{"cleanup.policy", "compact,delete"}});
+    producer.make("tables.dead-letters", {{"cleanup.policy", "compact"}});
+    auto sink = sink_of("tables");
+    for (const std::string topic : {"table-only", "table-both"}) {
+        const auto swallows = [&](extras::kafka_transaction& out) {
+            out.send(topic, "key", "aborted");
+            CHECK_THROWS_AS(out.insert(topic, 1), extras::sink_error);
+        };
+        CHECK_THROWS_WITH_AS(sink.commit(step("", "1"), swallows), Contains("use send"),
+                             extras::sink_error);
+    }
+    auto rejects = step("", "1");
+    rejects.dead_letters = {{.bytes = "text"}};
+    CHECK_THROWS_WITH_AS(sink.commit(rejects, no_rows),
+                         Contains("tables.dead-letters is compacted"), extras::sink_error);
+
+    const auto mixes = [](extras::kafka_transaction& out) {
+        out.send("table-only", "key", "row");
+        out.insert("table-log", 1);
+    };
+    CHECK(sink.commit(step("", "1"), mixes) == key("1"));
+    CHECK(values_in("table-only") == texts{"row"});
+    CHECK(values_in("table-log") == texts{"[1]"});
+}
+
 TEST_CASE("Kafka: a dead owner's open transaction holds up no other slot; its own key is not "
           "guessed, and a takeover aborts it") {
     if (!extras_test::has_kafka()) return;

@@ -82,7 +82,8 @@ public:
         std::string error; ///< why it is not known
         bool compacts = false;
         bool deletes = false;
-        std::size_t batch_limit = SIZE_MAX; ///< max.message.bytes
+        std::size_t batch_limit = SIZE_MAX;                    ///< max.message.bytes
+        rd_kafka_resp_err_t code = RD_KAFKA_RESP_ERR_NO_ERROR; ///< of the error, if it has one
     };
     struct offsets {
         rd_kafka_resp_err_t error = RD_KAFKA_RESP_ERR_NO_ERROR;
@@ -232,8 +233,8 @@ public:
             rd_kafka_ConfigResource_new(RD_KAFKA_RESOURCE_TOPIC, name.c_str()));
         const kafka_event answer =
             administer(rd_kafka_DescribeConfigs, about.get(), broker, timeout);
-        if (rd_kafka_event_error(answer.get()) != RD_KAFKA_RESP_ERR_NO_ERROR)
-            return {rd_kafka_event_error_string(answer.get())};
+        if (const auto error = rd_kafka_event_error(answer.get()))
+            return {.error = rd_kafka_event_error_string(answer.get()), .code = error};
         std::size_t size = 0;
         const auto** resources = rd_kafka_DescribeConfigs_result_resources(
             rd_kafka_event_DescribeConfigs_result(answer.get()), &size);
@@ -278,7 +279,8 @@ private:
     }
 
     static policy policy_in(const rd_kafka_ConfigResource_t* of) {
-        if (const auto error = rd_kafka_ConfigResource_error(of)) return {rd_kafka_err2str(error)};
+        if (const auto error = rd_kafka_ConfigResource_error(of))
+            return {.error = rd_kafka_err2str(error), .code = error};
         std::size_t size = 0;
         const auto** entries = rd_kafka_ConfigResource_configs(of, &size);
         policy found{"the broker names no cleanup.policy"};

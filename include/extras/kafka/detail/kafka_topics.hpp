@@ -52,7 +52,7 @@ namespace joinery::extras::detail {
 /// Several threads may use it at once.
 ///
 /// State      a client that sees past open transactions; how many partitions each topic is known
-///            to have, and how large a batch it takes.
+///            to have, how large a batch it takes, and whether it is compacted.
 class kafka_topics {
     using clock = std::chrono::steady_clock;
 
@@ -90,8 +90,17 @@ public:
         check_name(name);
         const std::string topic(name);
         const auto layout = await(topic, 1, {});
-        limit_batches(topic, client_.ask_policy(topic, layout.broker, timeout_).batch_limit);
-        note_partitions(topic, layout.partitions.size());
+        const auto policy = ask_policy(topic, layout.broker);
+        limit_batches(topic, policy.batch_limit);
+        const std::lock_guard held(guard_);
+        compacts_[topic] = policy.compacts;
+        known_[topic] = layout.partitions.size();
+    }
+    /// As of provide(). False if the sink may not read the topic's configuration.
+    bool is_compacted(std::string_view name) const {
+        const std::lock_guard held(guard_);
+        const auto found = compacts_.find(name);
+        return found != compacts_.end() && found->second;
     }
     /// Throws a sink_error unless the topic has this partition. It adds none, since that would move
     /// the topic's keys.
@@ -145,7 +154,7 @@ public:
         } catch (const sink_error&) { // a policy of the cluster may forbid the other settings
             layout = await(name, count, {{"cleanup.policy", "compact"}});
         }
-        if (client_.ask_policy(name, layout.broker, timeout_).deletes)
+        if (ask_policy(name, layout.broker).deletes)
             throw sink_error("retention would remove the keys in the topic " + name +
                              ": set its cleanup.policy to compact");
         note_partitions(name, layout.partitions.size());
@@ -204,6 +213,20 @@ private:
     void note_partitions(const std::string& name, std::size_t count) {
         const std::lock_guard held(guard_);
         known_[name] = count;
+    }
+
+    // The sink does without a policy that it may not read, but not without one that is late.
+    kafka_handle::policy ask_policy(const std::string& name, std::int32_t broker) {
+        constexpr std::array transient{RD_KAFKA_RESP_ERR__TIMED_OUT, RD_KAFKA_RESP_ERR__TRANSPORT,
+                                       RD_KAFKA_RESP_ERR__TIMED_OUT_QUEUE,
+                                       RD_KAFKA_RESP_ERR_REQUEST_TIMED_OUT,
+                                       RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART};
+        for (const auto until = clock::now() + timeout_;; pause()) {
+            auto found = client_.ask_policy(name, broker, left(until));
+            if (!std::ranges::contains(transient, found.code)) return found;
+            if (clock::now() >= until)
+                kafka_throw(client_, found.code, "read the configuration of the topic " + name);
+        }
     }
 
     // Brokers learn of a new topic a moment after the controller has made it.
@@ -265,6 +288,7 @@ private:
     std::chrono::milliseconds timeout_;
     mutable std::mutex guard_; ///< of the maps
     std::map<std::string, std::size_t, std::less<>> known_, batch_limits_;
+    std::map<std::string, bool, std::less<>> compacts_;
 };
 
 } // namespace joinery::extras::detail
