@@ -27,6 +27,9 @@ namespace joinery::extras {
 struct files_options {
     std::uint32_t partitions = 16;
     std::size_t max_line = std::size_t{1} << 20; ///< bytes; a longer line throws
+    /// Leave out, with a warning, what may have records and is not read: an unreadable file or
+    /// folder, a symbolic link out of the folder, an archive. Otherwise the constructor throws.
+    bool skips_unreadable = false;
 };
 
 /// A file, or all files below a folder, as the input of a job. Each line is a record, without its
@@ -47,9 +50,9 @@ public:
         std::string reason;
     };
 
-    /// Throws a source_failure if there is no such file or folder, or it cannot be read.
+    /// Throws a source_failure if the input or a part of it cannot be read: see skips_unreadable.
     explicit files(const std::filesystem::path& input, const files_options& options = {})
-        : list_(input, options.partitions) {
+        : list_(input, options.partitions, options.skips_unreadable) {
         for (std::uint32_t p = 0; p < options.partitions; ++p) {
             std::vector<detail::partition_files::part> parts;
             for (const auto& each : list_.of(p)) {
@@ -71,8 +74,8 @@ public:
     /// Made from the names and lengths of the partition's files.
     std::uint64_t generation(std::uint32_t p) const { return partitions_.at(p).generation; }
 
-    /// What was found and is no part of the input: links, pipes and the like, and files and folders
-    /// that cannot be read.
+    /// What was found and is no part of the input: links within the folder, pipes and the like,
+    /// and what skips_unreadable allows.
     const std::vector<left_out_path>& left_out() const { return list_.left_out(); }
     /// Names each file that was left out, or whose first 4 KiB are not plain text with LF line
     /// ends.

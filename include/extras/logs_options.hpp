@@ -45,6 +45,9 @@ struct logs_options {
     /// Zero bytes behind the first line of a file are part of their line, as padding is. Otherwise
     /// they are taken for the trace of a crash. A job must keep the value with which it began.
     bool zeros_are_text = false;
+    /// With `complete`: leave out, with a warning, an archive other than gzip and a symbolic link
+    /// to a file that the pattern lacks. Otherwise a poll throws.
+    bool skips_unreadable = false;
 };
 
 } // namespace joinery::extras

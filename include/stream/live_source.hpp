@@ -7,9 +7,11 @@
 
 #include <concepts>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <span>
 #include <string>
+#include <vector>
 
 namespace joinery::stream {
 
@@ -18,6 +20,8 @@ class input_changed : public source_failure {
 public:
     using source_failure::source_failure;
 };
+
+using bookmarks_by_partition = std::map<std::uint32_t, std::vector<bookmark>>;
 
 /// Where a partition of files continues after a restart or a takeover.
 struct resume_point {
@@ -28,6 +32,9 @@ struct resume_point {
     std::span<const bookmark> read;   ///< how far each file was read; others are unread
     std::span<const bookmark> replay; ///< what comes first, in this order: each file up to there
     job_rules rules = job_rules::v0_6;
+    /// What the job's partitions have read, as far as it is known. It shows a source that a file
+    /// has moved to another partition.
+    const bookmarks_by_partition* job = nullptr;
 };
 
 /// One of the logs of a partition: a file with its rotated predecessors.

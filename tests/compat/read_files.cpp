@@ -63,6 +63,13 @@ Options options_with(const std::string& option) {
     return options;
 }
 
+template <class Options>
+Options complete() {
+    Options options{.complete = true};
+    if constexpr (requires { options.skips_unreadable; }) options.skips_unreadable = true;
+    return options;
+}
+
 } // namespace
 
 int main(int argc, char** argv) try {
@@ -75,7 +82,7 @@ int main(int argc, char** argv) try {
             while (!source.ended(0))
                 if (const auto record = source.poll_message(0)) print(file, *record);
         };
-        extras::logs lines({words[file + 3]}, {.complete = true});
+        extras::logs lines({words[file + 3]}, complete<extras::logs_options>());
         if (format == "access")
             print_all(extras::access_log(std::move(lines),
                                          options_with<extras::access_log_options>(option)));

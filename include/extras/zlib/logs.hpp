@@ -34,7 +34,8 @@ namespace joinery::extras {
 class logs {
 public:
     /// A pattern is a glob as in a shell, or a folder, which stands for all files below it. It need
-    /// not match anything yet. Throws std::invalid_argument if there is none, or one is repeated.
+    /// not match anything yet. Unless they are `complete`, logs are followed into rotated files that
+    /// a glob does not match. Throws std::invalid_argument if there is none, or one is repeated.
     explicit logs(const std::vector<std::string>& patterns, const logs_options& options = {})
         : partitions_(patterns, options, &detail::zlib_inflater::make) {}
     // Without this, two literals would be taken for the iterators of one string.
@@ -54,7 +55,9 @@ public:
         partitions_.resume(p, point);
     }
     /// A record above max_line has a `problem`, and its first bytes. Throws input_changed if a
-    /// replay is impossible. What cannot be read is a warning, or with `complete` a source_failure.
+    /// replay is impossible, or a file that was read now belongs to another partition. Throws a
+    /// source_failure if two patterns have one file. What cannot be read is a warning, or with
+    /// `complete` a source_failure.
     std::optional<stream::message> poll_message(std::uint32_t p) { return partitions_.poll(p); }
     /// Only with `complete`: once a poll has found no further record.
     bool ended(std::uint32_t p) const { return partitions_.ended(p); }

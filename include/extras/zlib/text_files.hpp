@@ -6,6 +6,7 @@
 #include "../detail/connectors/files/file_form.hpp"
 #include "../detail/connectors/files/file_list.hpp"
 #include "../detail/connectors/files/unpacked_file.hpp"
+#include "../detail/connectors/files/unread_files.hpp"
 #include "../files.hpp"
 #include "detail/text_lines.hpp"
 
@@ -23,8 +24,8 @@ namespace joinery::extras {
 
 /// A text file, or all below a folder, as the input of a job. Each line is a record of valid UTF-8,
 /// without its LF, CRLF or CR and without a byte-order mark. gzip is unpacked; UTF-16 and UTF-32
-/// are converted, and so is, with a warning, Windows-1252. Other archives and binary files are left
-/// out with a warning. Link with zlib.
+/// are converted, and so is, with a warning, Windows-1252. Other archives are refused, and binary
+/// files are left out with a warning. Link with zlib.
 ///
 /// State      what files there were when this was made. They must stay as they are.
 /// Value      partitions and order are those of `files`; generations are not.
@@ -35,9 +36,10 @@ class text_files {
 public:
     using left_out_path = files::left_out_path;
 
-    /// Throws a source_failure if the input cannot be read, or all of its files are refused.
+    /// Throws a source_failure if the input or a part of it cannot be read (see skips_unreadable),
+    /// or all of its files are left out.
     explicit text_files(const std::filesystem::path& input, const files_options& options = {})
-        : list_(input, options.partitions) {
+        : list_(input, options.partitions, options.skips_unreadable) {
         const std::size_t unreadable = left_out().size();
         for (std::uint32_t p = 0; p < options.partitions; ++p) add_partition(p, options.max_line);
         if (left_out().size() > unreadable &&
@@ -78,13 +80,15 @@ private:
             const std::string head = file.head();
             heads += std::to_string(wire::content_hash64(std::as_bytes(std::span(head)))) + ' ';
             const detail::file_form form = detail::form_of(head);
+            const std::string why =
+                (file.is_gzip() ? "unpacked, it holds " : "it holds ") + std::string(form.refusal);
             if (form.refusal.empty())
                 parts.push_back({each.path, each.stamp, form.units, file.is_gzip(), each.size,
                                  parts.empty() ? 0 : parts.back().end()});
+            else if (detail::may_hide_records(form.refusal))
+                list_.skip_unreadable(p, each.path, why);
             else
-                list_.leave_out(p, each.path,
-                                (file.is_gzip() ? "unpacked, it holds " : "it holds ") +
-                                    std::string(form.refusal));
+                list_.leave_out(p, each.path, why);
         }
         const auto& lines = partitions_.emplace_back(std::move(parts), max_line);
         generations_.push_back(list_.generation(p, heads));

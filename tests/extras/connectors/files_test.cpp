@@ -130,7 +130,7 @@ TEST_CASE("links, pipes and what cannot be read are named, not followed and not 
     // The superuser may read everything.
     const bool is_root = ::geteuid() == 0;
     if (is_root) REQUIRE(::seteuid(65534) == 0);
-    extras::files source(folder.path(), {.partitions = 1});
+    extras::files source(folder.path(), {.partitions = 1, .skips_unreadable = true});
     if (is_root) REQUIRE(::seteuid(0) == 0);
     CHECK(lines_of(source, 0) == std::vector<std::string>{"ours"});
     CHECK(source.left_out().size() == 6);
@@ -140,6 +140,45 @@ TEST_CASE("links, pipes and what cannot be read are named, not followed and not 
     CHECK(names(source, "/closed", "Permission denied"));
     CHECK(names(source, "/shut", "Permission denied"));
     ::chmod((folder.path() / "shut").c_str(), 0700);
+}
+
+TEST_CASE("a folder is refused if a part of it that may have records is not read") {
+    namespace fs = std::filesystem;
+    const scratch top;
+    const fs::path folder = top.path() / "in";
+    write_file(top.path() / "input/outside", "outside\n");
+    // As Kubernetes mounts a ConfigMap.
+    write_file(folder / "..2026/a", "one\n");
+    fs::create_symlink("..2026", folder / "..data");
+    fs::create_symlink("..data/a", folder / "a");
+    fs::create_symlink(folder, folder / "circle");
+    fs::create_symlink("nowhere", folder / "lock");
+    fs::create_symlink("/dev/null", folder / "null");
+    fs::create_symlink("in", top.path() / "link");
+    for (const fs::path& input : {folder, folder / "", top.path() / "link", top.path() / "link/"}) {
+        extras::files source(input, {.partitions = 1});
+        CHECK(lines_of(source, 0) == std::vector<std::string>{"one"});
+    }
+
+    SUBCASE("a link to a file") { fs::create_symlink("../input/outside", folder / "b"); }
+    SUBCASE("a link to a folder") { fs::create_symlink("../input", folder / "b"); }
+    SUBCASE("a link to a missing volume") { fs::create_symlink("../volume/b", folder / "b"); }
+    SUBCASE("a file") {
+        write_file(folder / "b", "two\n");
+        fs::permissions(folder / "b", fs::perms::none);
+    }
+    SUBCASE("a folder") {
+        fs::create_directory(folder / "b");
+        fs::permissions(folder / "b", fs::perms::none);
+    }
+    ::chmod(top.path().c_str(), 0755);
+    const bool is_root = ::geteuid() == 0;
+    if (is_root) REQUIRE(::seteuid(65534) == 0);
+    const std::string why = refusal([&] { const extras::files source(folder); });
+    if (is_root) REQUIRE(::seteuid(0) == 0);
+    CHECK(why.starts_with("cannot read " + (folder / "b").string()));
+    CHECK(why.contains("skips_unreadable"));
+    fs::remove(folder / "b");
 }
 
 TEST_CASE("a line above the limit is refused by its place, and can be passed over") {

@@ -29,6 +29,7 @@ public:
         std::string banner = {};   ///< lines that begin with b, at the start of each file
         bool leaves_zeros = false; ///< the writer does not append
         bool is_rising = false;
+        bool is_plain = false; ///< the pattern has no *, and an older file is not to be read
         joinery::stream::job_rules rules = joinery::stream::job_rules::v0_6;
     };
 
@@ -37,6 +38,16 @@ public:
         job_.rules = habits_.rules;
         job_.replays();
         begin_log(0);
+        if (!habits_.is_plain) return;
+        write_file(at(dated_              ? "a-20250101"
+                      : habits_.is_rising ? "a.0"
+                                          : "a.999"),
+                   habits_.banner + "old\n");
+        while (logs_[0].read == habits_.banner.size()) {
+            write(logs_[0]);
+            read(~std::size_t{0});
+        }
+        job_.checkpoint();
     }
 
     void step() {
@@ -77,7 +88,7 @@ private:
         using enum joinery::extras::log_numbering;
         joinery::extras::logs_options options = at_once;
         options.numbering = habits_.is_rising ? higher_is_newer : higher_is_older;
-        return joinery::extras::logs({at("a*")}, options);
+        return joinery::extras::logs({at(habits_.is_plain ? "a" : "a*")}, options);
     }
 
     // Banners are counted apart, since a file that has nothing else is like a copy of any other.
@@ -145,6 +156,7 @@ private:
     void remove_oldest() {
         log& oldest = logs_[removed_];
         if (removed_ + 1 == logs_.size() || oldest.in_checkpoint < oldest.text.size()) return;
+        if (habits_.is_plain && logs_[removed_ + 1].in_checkpoint <= habits_.banner.size()) return;
         std::filesystem::remove(at(std::exchange(oldest.name, {})));
         oldest.has_writer = false;
         ++removed_;

@@ -54,6 +54,7 @@ struct setup {
     bool is_csv = false;
     bool is_drop_folder = false; ///< "in"
     extras::logs_options files = at_once;
+    std::vector<std::string> patterns = {"access*"};
     stream::window_options windows = {};
     stream::worker_options worker = {.copies = 1, .skip_bad = true, .emit_every = 500ms};
 };
@@ -68,6 +69,10 @@ public:
     }
 
     fs::path operator/(const std::string& name) const { return folder_.path() / name; }
+    void restart_with(std::vector<std::string> patterns) {
+        setup_.patterns = std::move(patterns);
+        restart();
+    }
     /// As after a kill.
     void restart() {
         gossip::identity who;
@@ -75,8 +80,10 @@ public:
         who.entropy[0] = static_cast<std::byte>(++starts_);
         who.started_ms = wall_ms();
         for (const auto& [name, bytes] : disk_) who.stored.push_back({name, bytes});
+        std::vector<std::string> patterns = setup_.patterns;
+        for (std::string& each : patterns) each = *this / each;
         source_ = setup_.is_drop_folder ? extras::logs::drop_folder(*this / "in", 2, setup_.files)
-                                        : extras::logs({*this / "access*"}, setup_.files);
+                                        : extras::logs(patterns, setup_.files);
         if (setup_.is_csv) source_ = extras::csv(std::move(*source_));
         const auto copy = [counts = setup_.windows.size > 0s](const stream::message& line,
                                                               auto& out) {
@@ -104,7 +111,9 @@ public:
         }
     }
 
-    std::optional<stream::partition_failure> stopped() const { return worker_->stopped(0); }
+    std::optional<stream::partition_failure> stopped(std::uint32_t p = 0) const {
+        return worker_->stopped(p);
+    }
     /// The marks that a new owner would replay.
     std::size_t marks_with_records() const {
         const auto key = stream::live_key::read(sink_.read_key({0}));
@@ -177,6 +186,49 @@ TEST_CASE("logs: a log is renamed, written to and gzipped, with a kill at each s
         CHECK(!in.stopped());
         CHECK(in.query() == below(2010));
     }
+}
+
+TEST_CASE("logs: a job with a plain name goes on in files that were rotated while it was down") {
+    for (const auto stage : {4s, 15s}) {
+        job in({.patterns = {"access.log"}});
+        write_file(in / "access.log.1", lines(90, 99));
+        write_file(in / "access.log", lines(0, 10));
+        in.run(stage);
+        fs::rename(in / "access.log.1", in / "access.log.3");
+        write_file(in / "access.log.2.gz", gzip(lines(0, 20)));
+        write_file(in / "access.log.1", lines(20, 30));
+        write_file(in / "access.log", lines(30, 40));
+        for (int start = 0; start < 2; ++start) {
+            in.restart();
+            in.run(stage);
+        }
+        CHECK(!in.stopped());
+        CHECK(in.query() == below(40));
+    }
+}
+
+TEST_CASE("logs: a job stops if its patterns have moved, and goes on once they are put back") {
+    using texts = std::vector<std::string>;
+    // In the second, only the key of a later partition shows the move.
+    for (const texts& moved :
+         {texts{"api*", "none*", "web1*", "web2*"}, texts{"web1*", "none*", "web2*"}})
+        for (const auto stage : {4s, 15s}) {
+            CAPTURE(moved.front());
+            CAPTURE(stage.count());
+            job in({.patterns = {"none*", "web1*", "web2*"}});
+            write_file(in / "web1.log", "0\n");
+            write_file(in / "web2.log", "1\n");
+            in.run(stage);
+            in.restart_with(moved);
+            in.run(stage);
+            CHECK(in.stopped(1));
+            CHECK(in.query().size() == 2);
+            write_file(in / "api.log", "2\n");
+            append(in / "web1.log", "3\n");
+            in.restart_with({"none*", "web1*", "web2*", "api*"});
+            in.run(stage);
+            CHECK(in.query("SELECT number FROM lines ORDER BY number") == below(4));
+        }
 }
 
 TEST_CASE("logs: copytruncate counts each line once, or stops at a loss") {

@@ -67,6 +67,20 @@ TEST_CASE("logs: the same with banners, zeros, rising numbers or the rules of 0.
     }
 }
 
+TEST_CASE("logs: the same with a plain name") {
+    const std::vector<log_walk::habits> all{
+        {.is_plain = true},
+        {.banner = "banner\n", .is_plain = true},
+        {.leaves_zeros = true, .is_rising = true, .is_plain = true},
+        {.is_plain = true, .rules = stream::job_rules::v0_3}};
+    for (unsigned seed = 0; seed < joinery_test::share_of(400U); ++seed) {
+        CAPTURE(seed);
+        log_walk walk(seed, all[seed / 2 % all.size()]);
+        for (int step = 0; step < 80; ++step) walk.step();
+        walk.finish();
+    }
+}
+
 TEST_CASE("logs: each pattern is a partition, and a folder stands for its files") {
     CHECK(extras::logs({"a*", "b*"}).partitions() == 2);
     CHECK(extras::logs({"a*"}).partitions() == 1);
@@ -74,10 +88,10 @@ TEST_CASE("logs: each pattern is a partition, and a folder stands for its files"
     CHECK_THROWS_WITH(extras::logs({"a*", "a*"}), "the pattern a* is given twice");
     const folder in;
     for (const char* name :
-         {"w1/a.log", "w1/b.log", "w2/a.log", "w2/.swap", "w2/old/c", "w3", "[x]"})
+         {"w1/a.log", "w1/b.log", "w2/a.log", "v/a.log", "v/.swap", "v/old/c", "w3", "[x]"})
         write_file(in / name, name + "\n"s);
-    fs::create_symlink(in / "w3", in / "w2/link");
-    log_follower job{extras::logs({in / "w?/a.*", in / "w2", in / "w2/link", in / "[x]"}, at_once)};
+    fs::create_symlink(in / "w3", in / "v/link");
+    log_follower job{extras::logs({in / "w?/a.*", in / "v", in / "v/link", in / "[x]"}, at_once)};
     const auto of = [&](std::uint32_t p) {
         job.p = p;
         texts lines = job.rest();
@@ -87,8 +101,8 @@ TEST_CASE("logs: each pattern is a partition, and a folder stands for its files"
         return lines;
     };
     CHECK(of(0) == texts{"w1/a.log", "w2/a.log"});
-    CHECK(of(1) == texts{"w2/a.log", "w2/old/c"});
-    CHECK(job.warnings() == "left out " + (in / "w2/link").string() + ": a symbolic link\n");
+    CHECK(of(1) == texts{"v/a.log", "v/old/c"});
+    CHECK(job.warnings() == "left out " + (in / "v/link").string() + ": a symbolic link\n");
     CHECK(of(2) == texts{"w3"});
     CHECK(of(3) == texts{"[x]"});
 }

@@ -207,7 +207,12 @@ TEST_CASE("archives and binary files are refused by name, with the cause") {
         CHECK_THROWS_WITH_AS(extras::text_files(folder.path()), Contains(each.second),
                              stream::source_failure);
         write_file(folder.path() / "text", "a\n");
-        extras::text_files from(folder.path(), {.partitions = 1});
+        const std::string cause = each.second;
+        const bool is_archive = cause != "PDF" && cause != "binary" && !cause.contains("mark");
+        if (is_archive)
+            CHECK_THROWS_WITH_AS(extras::text_files(folder.path()), Contains("skips_unreadable"),
+                                 stream::source_failure);
+        extras::text_files from(folder.path(), {.partitions = 1, .skips_unreadable = is_archive});
         CHECK((rest(from) == texts{"a"}));
         CHECK(from.left_out().size() == 1);
         const std::string said = warnings(from);

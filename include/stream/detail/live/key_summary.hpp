@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../live_source.hpp"
 #include "../../live_status.hpp"
 #include "../shared/live_key.hpp"
 
@@ -13,7 +14,7 @@
 
 namespace joinery::stream::detail {
 
-/// The facts that are in the partitions' sink keys but not in gossip: the job's rules and counters.
+/// The facts that are in the partitions' sink keys but not in gossip: rules, counters and bookmarks.
 ///
 /// State      a summary of the last key that was read of each partition; those still to be read.
 class key_summary {
@@ -25,6 +26,7 @@ public:
     void record(std::uint32_t p, const std::optional<live_key>& key) {
         requested_.erase(p);
         seen_[p] = {};
+        bookmarks_[p] = key ? key->files : std::vector<bookmark>();
         if (!key) return;
         seen_[p].dead_letters = key->dead_letters;
         if (key->at.offset == 0 || (is_live(key->line) && key->rules != job_rules::v0_3))
@@ -38,6 +40,17 @@ public:
     std::optional<job_rules> rules(job_rules of_new_job) const {
         return !rules_ && seen_.contains(0) ? of_new_job : rules_;
     }
+    /// Requests the keys that were never read. Returns whether there is none.
+    bool request_all(std::uint32_t partitions) {
+        bool has_all = true;
+        for (std::uint32_t p = 0; p < partitions; ++p) {
+            if (bookmarks_.contains(p)) continue;
+            request(p);
+            has_all = false;
+        }
+        return has_all;
+    }
+    const bookmarks_by_partition& bookmarks() const { return bookmarks_; }
     /// The time up to which all shards have emitted their windows.
     timestamp emitted() const { return emitted_; }
 
@@ -67,6 +80,7 @@ private:
     };
 
     std::map<std::uint32_t, counters> seen_;
+    bookmarks_by_partition bookmarks_;
     std::set<std::uint32_t> requested_;
     std::optional<job_rules> rules_;
     timestamp emitted_ = start_of_time;

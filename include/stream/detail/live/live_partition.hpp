@@ -34,6 +34,7 @@ struct live_context {
     timestamp emitted;      ///< by all shards
     bool is_handing_over;   ///< to a new version, or because the process ends
     bool ends_soon = false; ///< once it has caught up, so it does not wait for `idle`
+    const bookmarks_by_partition* bookmarks = nullptr;
 };
 
 /// A running partition of a live job. It replays the marks in the sink's key, and then processes

@@ -177,6 +177,8 @@ public:
             return false;
         }
         const live_context in = context(shared, job);
+        // A partition must not start on a file that another one has read.
+        const bool may_read = !from.has_bookmarks() || keys_.request_all(partitions);
         std::vector<open_partition> active;
         for (auto& [p, each] : owned_) {
             while (auto text = from.poll_warning(p))
@@ -189,7 +191,7 @@ public:
             if (safe <= each.running->report().number) each.running->set_stable(safe);
             if (store.is_backpressured({shared.info().line, p}) && !in.is_handing_over)
                 each.running->mark_if_due(in, false);
-            else
+            else if (may_read)
                 active.push_back({&each.reader, &*each.running});
         }
         const bool has_more = from.feed(active, in);
@@ -313,7 +315,8 @@ private:
                 clock_,
                 emitted_by_all(shared.state(), windows_),
                 is_superseded_ || is_draining_,
-                until_caught_up_};
+                until_caught_up_,
+                &keys_.bookmarks()};
     }
 
     void sync_archive(checkpoint_store& store, const shared_progress& shared, std::uint32_t p,

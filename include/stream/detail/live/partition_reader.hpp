@@ -46,7 +46,7 @@ public:
             if (is_positioned_)
                 is_exhausted = !read(input, job, owner, in, left);
             else
-                seek(input, owner);
+                seek(input, owner, in);
         }
         bool is_caught_up = false;
         if (is_exhausted && input.ended(p_)) {
@@ -76,7 +76,7 @@ private:
     static constexpr const char* last_is_missing = "the last record that was counted is missing";
 
     template <class Source>
-    void seek(Source& input, live_partition& owner) {
+    void seek(Source& input, live_partition& owner, [[maybe_unused]] const live_context& in) {
         const position& at = owner.state().at();
         generation_ = 0;
         check_generation(input, owner);
@@ -86,7 +86,7 @@ private:
         if constexpr (requires { requires Source::has_stable_metadata; }) owner.digest_metadata();
         if constexpr (changing_source<Source>) {
             input.resume(p_, resume_point{at.offset, owner.state().files(), owner.files_to_replay(),
-                                          owner.rules()});
+                                          owner.rules(), in.bookmarks});
         } else {
             last_ = at.last < at.offset ? std::optional(at) : std::nullopt;
             input.seek(p_, at.last);
@@ -101,7 +101,7 @@ private:
         if (!owner.accepts_records(in)) return false;
         if (!std::exchange(has_begun_preview_, true)) {
             owner.begin_preview(in);
-            seek(input, owner);
+            seek(input, owner, in);
             return true;
         }
         try {

@@ -26,6 +26,7 @@ class source_port {
 public:
     virtual std::optional<std::string> poll_warning(std::uint32_t p) = 0;
     virtual bool is_unreachable(std::uint32_t p) = 0;
+    virtual bool has_bookmarks() const = 0;
     /// Reads a run of records for each partition. Returns whether there may be more.
     virtual bool feed(std::span<const open_partition> open, const live_context& in) = 0;
 
@@ -52,6 +53,7 @@ public:
         if constexpr (requires { from_.is_unreachable(p); }) return from_.is_unreachable(p);
         return false;
     }
+    bool has_bookmarks() const override { return changing_source<Source>; }
     bool feed(std::span<const open_partition> open, const live_context& in) override {
         std::vector<std::size_t> calls(open.size());
         return schedule_(open.size(), [&](std::size_t i) {

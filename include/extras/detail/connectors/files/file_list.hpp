@@ -5,6 +5,7 @@
 #include "../../../../wire/writer.hpp"
 #include "../../system/text.hpp"
 #include "partition_files.hpp"
+#include "unread_files.hpp"
 
 #include <algorithm>
 #include <cstdint>
@@ -33,8 +34,11 @@ public:
         file_stamp stamp{};
     };
 
-    file_list(const std::filesystem::path& input, std::uint32_t partitions)
-        : files_(partitions), warnings_(partitions) {
+    file_list(const std::filesystem::path& input, std::uint32_t partitions, bool skips_unreadable)
+        : input_(input),
+          skips_unreadable_(skips_unreadable),
+          files_(partitions),
+          warnings_(partitions) {
         if (partitions == 0) throw std::invalid_argument("an input needs a partition");
         std::vector<entry> found;
         std::error_code failed;
@@ -45,17 +49,14 @@ public:
             // The one path that may be a link, since the user has named it.
             add(std::filesystem::canonical(input), input.filename().string(), found);
         } else {
-            left_out_.push_back({input.string(), failed ? failed.message() : not_a_file});
-        }
-        if (found.empty() && !left_out_.empty() && left_out_.front().path == input.string())
             throw stream::source_failure("cannot read " + input.string() + ": " +
-                                         left_out_.front().reason);
+                                         (failed ? failed.message() : not_a_file));
+        }
         std::ranges::sort(found, {}, &entry::name);
         for (entry& each : found) {
             const std::uint64_t hash = wire::content_hash64(std::as_bytes(std::span(each.name)));
             if (each.size > 0) files_[wire::as_size(hash % partitions)].push_back(std::move(each));
         }
-        for (const LeftOut& each : left_out_) warn(0, "left out " + each.path + ": " + each.reason);
     }
 
     const std::vector<entry>& of(std::uint32_t p) const { return files_.at(p); }
@@ -76,6 +77,13 @@ public:
         left_out_.push_back({path, why});
         warn(p, "left out " + path + ": " + why);
     }
+    /// For what may have records. Throws a source_failure, unless the input may lack it.
+    void skip_unreadable(std::uint32_t p, const std::string& path, const std::string& why) {
+        if (path == input_.string())
+            throw stream::source_failure("cannot read " + path + ": " + why);
+        if (!skips_unreadable_) refuse_unread(path, why);
+        leave_out(p, path, why);
+    }
     void warn(std::uint32_t p, std::string_view text) {
         warnings_.at(p).push_back(printable(text));
     }
@@ -92,7 +100,7 @@ private:
     void add(const std::filesystem::path& path, std::string name, std::vector<entry>& to) {
         const detail::readable_file file(path.string());
         if (file.error() != 0)
-            left_out_.push_back({path.string(), std::generic_category().message(file.error())});
+            skip_unreadable(0, path.string(), std::generic_category().message(file.error()));
         else
             to.push_back({std::move(name), path.string(), file.size(), file.stamp()});
     }
@@ -109,16 +117,20 @@ private:
                 list(at->path(), name + "/", to);
             else if (std::filesystem::is_regular_file(status))
                 add(at->path(), name, to);
+            else if (unknown)
+                skip_unreadable(0, at->path().string(), unknown.message());
+            else if (!std::filesystem::is_symlink(status))
+                leave_out(0, at->path().string(), not_a_file);
+            else if (leads_out_of(at->path(), input_))
+                skip_unreadable(0, at->path().string(), "a symbolic link out of the folder");
             else
-                left_out_.push_back({at->path().string(), reason(status, unknown)});
+                leave_out(0, at->path().string(), "a symbolic link");
         }
-        if (failed) left_out_.push_back({folder.string(), failed.message()});
-    }
-    static std::string reason(std::filesystem::file_status status, std::error_code unknown) {
-        if (unknown) return unknown.message();
-        return std::filesystem::is_symlink(status) ? "a symbolic link" : not_a_file;
+        if (failed) skip_unreadable(0, folder.string(), failed.message());
     }
 
+    std::filesystem::path input_;
+    bool skips_unreadable_;
     std::vector<std::vector<entry>> files_;
     std::vector<std::deque<std::string>> warnings_;
     std::vector<LeftOut> left_out_;

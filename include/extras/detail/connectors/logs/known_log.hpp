@@ -132,6 +132,10 @@ struct log_copy {
 /// The files of each log, by its id.
 using series_files = std::map<std::uint64_t, std::vector<log_copy*>>;
 
+/// Texts with the same first record get its digest as their id, or one of the next ids.
+inline constexpr std::uint64_t id_step = cut_bits + 1;
+inline constexpr std::uint64_t most_alike = std::uint64_t{1} << 20U;
+
 /// One text, and the files that have it or a prefix of it: the original, a copy, a gzip file.
 struct known_log {
     std::uint64_t id = 0;

@@ -4,11 +4,13 @@
 #include "../../../logs_options.hpp"
 #include "known_log.hpp"
 #include "log_matcher.hpp"
+#include "log_opener.hpp"
 #include "log_order.hpp"
 #include "log_pattern.hpp"
 #include "log_reader.hpp"
 #include "log_warnings.hpp"
 #include "prefix_digests.hpp"
+#include "rotated_files.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -32,20 +34,30 @@ namespace joinery::extras::detail {
 class log_catalog {
 public:
     log_catalog(log_pattern pattern, const logs_options& options, inflater::factory gunzip)
-        : pattern_(std::move(pattern)), options_(options), gunzip_(gunzip), digests_(gunzip) {}
+        : pattern_(std::move(pattern)),
+          options_(options),
+          opener_(options, gunzip, options.complete || pattern_.is_drop_folder()),
+          digests_(gunzip) {}
 
     void set_framing(make_framing make) {
-        make_ = std::move(make);
+        opener_.set_framing(std::move(make));
         clear();
     }
     void set_rules(stream::job_rules rules) {
-        if (std::exchange(rules_, rules) != rules) clear();
+        if (opener_.rules() != rules) clear();
+        opener_.set_rules(rules);
     }
     /// Whether files are told apart by their whole text, not by their first record as in 0.3.
-    bool compares() const { return rules_ != stream::job_rules::v0_3; }
-    stream::job_rules rules() const { return rules_; }
-    bool is_v0_5() const { return rules_ >= stream::job_rules::v0_5; }
+    bool compares() const { return rules() != stream::job_rules::v0_3; }
+    stream::job_rules rules() const { return opener_.rules(); }
+    bool is_v0_5() const { return rules() >= stream::job_rules::v0_5; }
     const log_pattern& pattern() const { return pattern_; }
+    const log_opener& opener() const { return opener_; }
+    const std::map<file_key, log_copy>& files() const { return copies_; }
+    /// Whether it has the file only because rotation has renamed it.
+    bool is_unmatched(const file_key& key) const { return rotated_.follows(key); }
+    /// Rises when a file appears, vanishes or moves.
+    std::uint64_t changes() const { return changes_; }
     /// Whether the last scan has got through all files.
     bool is_scanned() const { return scanned_; }
     /// Whether a pattern has no file. A drop folder may well be empty.
@@ -54,6 +66,8 @@ public:
     bool is_empty() const { return copies_.empty() && !has_other_shares_; }
     /// Why the listing may be incomplete; else empty.
     const std::string& trouble() const { return trouble_; }
+    /// A path that complete logs cannot do without, and why it is not read.
+    const std::optional<std::pair<std::string, std::string>>& unread() const { return unread_; }
     /// Whether the scan is unfinished, or a log's current file may be in an unreadable folder.
     bool may_lack_log() const {
         const auto is_hidden = [](const auto& each) {
@@ -87,6 +101,8 @@ public:
     log_time next_scan() const { return next_scan_; }
     void scan_soon() { next_scan_ = {}; }
     void begin_poll() { digests_.begin_poll(); }
+    /// To be called before other bookmarks are loaded.
+    void forget_rotated() { rotated_ = {}; }
     /// To be called when bookmarks have changed other than by reading.
     void match_again() {
         for (auto& [key, copy] : copies_) copy.unmatch();
@@ -100,6 +116,7 @@ public:
             new_files_ = 0;
             // A listing during a rotation can lack a file, so one that shows a change is repeated.
             for (int round = 0; round < 3 && list(now) && scanned_; ++round) {}
+            scanned_ = scanned_ && rotated_.has_all(copies_, logs_, opener_, warnings_);
             gather(now);
             is_matching_ = scanned_;
         }
@@ -158,6 +175,7 @@ public:
 private:
     static constexpr std::size_t most_new_files = 256; ///< in one scan, unless listing costs more
 
+    bool needs_all() const { return options_.complete && !options_.skips_unreadable; }
     void clear() {
         order_.clear();
         series_.clear();
@@ -183,18 +201,26 @@ private:
 
     // Returns whether a file has appeared, vanished, moved or become another log.
     bool list(log_time now) {
-        const log_listing found = pattern_.list();
+        log_listing found = pattern_.list(!options_.complete);
+        rotated_.add_followed(found, pattern_, options_);
         trouble_.clear();
+        unread_.reset();
         if (!found.error.empty()) fail(found.error);
         entries_ = found.entries;
         has_other_shares_ = found.has_other_shares;
-        left_out_ = found.left_out.size();
+        left_out_ = found.links.size() + found.left_out.size();
         scanned_ = true;
         ++listing_;
         bool changed = false;
         for (const log_listing::file& each : found.files) changed = note(each, now) || changed;
         const auto unlisted = [&](const auto& each) { return each.second.listing != listing_; };
         changed = std::erase_if(copies_, unlisted) > 0 || changed;
+        if (changed) ++changes_;
+        for (const std::string& each : found.links) {
+            if (needs_all() && pattern_.lacks_target(each, found))
+                unread_ = {each, "a symbolic link out of " + pattern_.text()};
+            warnings_.lasting("left out " + each + ": a symbolic link");
+        }
         for (const std::string& each : found.left_out) warnings_.lasting("left out " + each);
         // Uploads and editors use such names for a moment.
         for (const auto& [path, stamp] : found.ignored)
@@ -233,12 +259,8 @@ private:
         readable_file file(copy.path);
         if (copy.has_left(file)) return nullptr;
         if (stamp != nullptr) *stamp = file.stamp();
-        std::unique_ptr<framing> format = make_(rules_);
-        if (options_.complete || pattern_.is_drop_folder()) format->expect_finished_file();
         try {
-            return std::make_unique<log_reader>(copy.path, std::move(file), std::move(format),
-                                                options_.max_line, copy.name_hash, gunzip_, rules_,
-                                                options_.zeros_are_text);
+            return opener_.open(copy, std::move(file));
         } catch (const file_replaced&) {
         } catch (const stream::source_failure& failure) {
             fail(failure.what());
@@ -329,6 +351,7 @@ private:
                 continue;
             }
             ++left_out_;
+            if (needs_all() && may_hide_records(copy.refusal)) unread_ = {copy.path, copy.refusal};
             const bool lasts = !copy.provisional || has_settled(copy, now);
             if (lasts && !std::exchange(copy.warned, true))
                 warnings_.add("left out " + copy.path + ": " + copy.refusal);
@@ -456,20 +479,21 @@ private:
 
     log_pattern pattern_;
     logs_options options_;
-    inflater::factory gunzip_;
-    stream::job_rules rules_ = stream::job_rules::v0_6;
+    log_opener opener_;
     prefix_digests digests_;
-    make_framing make_ = [](stream::job_rules) { return std::make_unique<framing>(); };
+    rotated_files rotated_;
     std::map<file_key, log_copy> copies_;
     std::map<std::uint64_t, known_log> logs_;
     std::vector<known_log*> order_;
     series_files series_;
     std::vector<log_copy*> assumed_;
     std::string trouble_;
+    std::optional<std::pair<std::string, std::string>> unread_;
     log_warnings warnings_;
     log_time scanned_at_;
     log_time next_scan_;
     std::uint64_t listing_ = 0;
+    std::uint64_t changes_ = 0;
     std::size_t entries_ = 0;
     std::size_t new_files_ = 0;
     std::uint64_t left_out_ = 0;

@@ -64,8 +64,6 @@ private:
     using relation = log_kinship::relation;
     /// Greater is better: sampled lines in common, whether all bytes were compared, bytes read.
     using evidence = std::tuple<int, bool, std::uint64_t>;
-    static constexpr std::uint64_t id_step = cut_bits + 1;
-    static constexpr std::uint64_t most_alike = std::uint64_t{1} << 20U;
     static constexpr std::uint64_t first_bytes = std::uint64_t{64} << 10U;
 
     std::vector<known_log*> candidates(const log_copy& copy) const {

@@ -5,6 +5,7 @@
 #include "../../../logs_options.hpp"
 #include "log_bookmarks.hpp"
 #include "log_catalog.hpp"
+#include "log_patterns.hpp"
 #include "log_reader.hpp"
 #include "log_turns.hpp"
 #include "missing_logs.hpp"
@@ -31,8 +32,13 @@ namespace joinery::extras::detail {
 ///            a cache, which is at the position of its log.
 class log_partition final : log_block {
 public:
-    log_partition(log_pattern pattern, const logs_options& options, inflater::factory gunzip)
-        : options_(options), catalog_(std::move(pattern), options, gunzip) {}
+    /// `patterns` is null for a drop folder.
+    log_partition(log_pattern pattern, std::uint32_t p, std::shared_ptr<log_patterns> patterns,
+                  const logs_options& options, inflater::factory gunzip)
+        : options_(options),
+          p_(p),
+          patterns_(std::move(patterns)),
+          catalog_(std::move(pattern), options, gunzip) {}
 
     void set_framing(make_framing make) {
         resume({});
@@ -44,6 +50,8 @@ public:
         parked_.clear();
         catalog_.set_rules(rules_of(point));
         for (auto& [id, log] : catalog_.logs()) rewind(log);
+        catalog_.forget_rotated();
+        checked_changes_.reset();
         load_bookmarks(catalog_, point.read);
         replay_.assign(point.replay.begin(), point.replay.end());
         expect_replay(catalog_, replay_);
@@ -87,6 +95,8 @@ public:
     }
     bool is_gone(std::uint64_t file) {
         const std::uint64_t id = file & ~cut_bits;
+        // The bookmark is needed again once the patterns are put right.
+        if (patterns_ && patterns_->has_refused()) return false;
         return replay_.empty() && !(reader_ && log_->id == id) && catalog_.forget(id);
     }
     std::optional<std::uint64_t> bytes_behind() const { return catalog_.bytes_behind(); }
@@ -171,6 +181,8 @@ private:
         if (options_.complete && !catalog_.trouble().empty())
             throw stream::source_failure(catalog_.trouble());
         if (!catalog_.is_scanned()) return;
+        check_files();
+        if (!catalog_.is_scanned()) return;
         if (options_.complete && offset_ == 0 && replay_.empty() && catalog_.is_empty()) {
             catalog_.scan_soon();
             throw stream::source_failure("no file matches " + catalog_.pattern().text());
@@ -181,6 +193,22 @@ private:
             return find_copy(each.first, each.second.key, each.second.since) == nullptr;
         });
         if (catalog_.trouble().empty() && replay_.empty()) review_missing();
+    }
+    void check_files() {
+        try {
+            if (const auto& unread = catalog_.unread())
+                refuse_unread(unread->first, unread->second);
+            if (!patterns_ || checked_changes_ == catalog_.changes()) return;
+            patterns_->check_overlap(p_, catalog_);
+            if (checked_changes_ || patterns_->check_bookmarks(p_, catalog_))
+                checked_changes_ = catalog_.changes();
+            else
+                catalog_.match_again();
+        } catch (const stream::source_failure&) {
+            flowing_ = false;
+            catalog_.scan_soon(); // so that each poll fails
+            throw;
+        }
     }
     void review_missing() {
         review_missing_logs(catalog_, reader_ ? log_ : nullptr, options_.complete, now_);
@@ -471,7 +499,10 @@ private:
     }
 
     logs_options options_;
+    std::uint32_t p_;
+    std::shared_ptr<log_patterns> patterns_;
     log_catalog catalog_;
+    std::optional<std::uint64_t> checked_changes_; ///< of the catalog; none since the last resume
     std::deque<stream::bookmark> replay_;
     std::uint64_t offset_ = 0; ///< of the next record
     log_time now_;

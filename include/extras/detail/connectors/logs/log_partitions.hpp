@@ -18,6 +18,7 @@
 namespace joinery::extras::detail {
 
 class log_partition;
+class log_patterns;
 
 /// The partitions of `logs`, which describes the functions.
 class log_partitions {
@@ -50,6 +51,7 @@ public:
     JOINERY_DECL void prefer_log(std::uint32_t p, std::uint64_t id);
 
 private:
+    std::shared_ptr<log_patterns> patterns_; ///< null for a drop folder
     std::vector<std::unique_ptr<log_partition>> all_;
 };
 

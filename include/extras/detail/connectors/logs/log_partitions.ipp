@@ -10,12 +10,14 @@
 namespace joinery::extras::detail {
 
 log_partitions::log_partitions(const std::vector<std::string>& patterns,
-                               const logs_options& options, inflater::factory gunzip) {
+                               const logs_options& options, inflater::factory gunzip)
+    : patterns_(std::make_shared<log_patterns>(patterns)) {
     for (const std::string& each : patterns) {
         if (each.empty()) throw std::invalid_argument("a pattern of logs is empty");
         if (std::ranges::count(patterns, each) > 1)
             throw std::invalid_argument("the pattern " + each + " is given twice");
-        all_.push_back(std::make_unique<log_partition>(log_pattern(each), options, gunzip));
+        all_.push_back(
+            std::make_unique<log_partition>(log_pattern(each), size(), patterns_, options, gunzip));
     }
     if (patterns.empty()) throw std::invalid_argument("logs need a pattern");
 }
@@ -24,8 +26,8 @@ log_partitions::log_partitions(const std::string& drop_folder, std::uint32_t cou
                                const logs_options& options, inflater::factory gunzip) {
     if (count == 0) throw std::invalid_argument("an input needs a partition");
     for (std::uint32_t p = 0; p < count; ++p)
-        all_.push_back(
-            std::make_unique<log_partition>(log_pattern(drop_folder, p, count), options, gunzip));
+        all_.push_back(std::make_unique<log_partition>(log_pattern(drop_folder, p, count), p,
+                                                       nullptr, options, gunzip));
 }
 
 log_partitions::log_partitions(log_partitions&&) noexcept = default;
@@ -38,6 +40,7 @@ void log_partitions::set_framing(const make_framing& make) {
 
 void log_partitions::resume(std::uint32_t p, const stream::resume_point& point) {
     all_.at(p)->resume(point);
+    if (patterns_) patterns_->note_bookmarks(p, point);
 }
 
 std::optional<stream::message> log_partitions::poll(std::uint32_t p) { return all_.at(p)->poll(); }

@@ -3,6 +3,7 @@
 
 #include "../../../../wire/hash.hpp"
 #include "../files/partition_files.hpp"
+#include "../files/unread_files.hpp"
 #include "rotation.hpp"
 
 #include <algorithm>
@@ -12,6 +13,7 @@
 #include <cstdint>
 #include <filesystem>
 #include <fnmatch.h>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -32,8 +34,14 @@ struct log_listing {
         file_stamp stamp;
         std::uint64_t name_hash; ///< in a drop folder; else 0
     };
+    struct rotated_file {
+        file found;
+        std::string origin; ///< the path that it had, which the pattern matches
+    };
     std::vector<file> files;
-    std::vector<std::string> left_out;                       ///< links, pipes and devices
+    std::vector<rotated_file> rotated;                       ///< under names that do not match
+    std::vector<std::string> links;                          ///< which are left out
+    std::vector<std::string> left_out;                       ///< pipes and devices
     std::vector<std::pair<std::string, file_stamp>> ignored; ///< for their names
     std::string error;                                       ///< why there may be more files
     std::size_t entries = 0;                                 ///< how many names were looked at
@@ -42,7 +50,8 @@ struct log_listing {
 
 /// The files of one partition: those that match a glob, those below a folder, or a share of those
 /// below a drop folder. As in a shell, a name that begins with a dot must be asked for. Only a
-/// symbolic link that is named without wildcards is followed.
+/// symbolic link that is named without wildcards is followed. The files that rotation has renamed
+/// out of a glob are listed apart.
 class log_pattern {
 public:
     explicit log_pattern(std::string text, std::uint32_t share = 0, std::uint32_t shares = 0)
@@ -58,19 +67,31 @@ public:
         return wire::content_hash64(std::as_bytes(std::span(series))) | 1U;
     }
 
-    log_listing list() {
+    log_listing list(bool with_rotated) {
         log_listing found;
         std::error_code failed;
         const path whole(text_);
         const auto status = std::filesystem::status(whole, failed);
         is_folder_ = is_folder_ || is_drop_folder() || std::filesystem::is_directory(status);
+        const bool exists = std::filesystem::exists(status);
         if (is_folder_)
             below(whole, "", found);
-        else if (std::filesystem::exists(status))
+        else if (exists)
             add(std::filesystem::canonical(whole, failed), 0, found);
         else
-            match({}, whole.begin(), whole.end(), true, found);
+            match({}, whole.begin(), whole.end(), true, with_rotated && is_glob(text_), found);
+        if (with_rotated && !is_folder_ && (exists || !is_glob(text_))) list_rotated(found);
         return found;
+    }
+    /// Whether records may lie behind one of the listing's links, and nowhere else in the listing.
+    bool lacks_target(const std::string& link, const log_listing& found) const {
+        struct stat is{};
+        const bool exists = ::stat(link.c_str(), &is) == 0;
+        if (exists && S_ISREG(is.st_mode) && !is_drop_folder())
+            return !std::ranges::contains(found.files, file_key(is.st_dev, is.st_ino),
+                                          &log_listing::file::key);
+        if (is_folder_) return leads_out_of(link, text_);
+        return !exists && leads_out_of(link, path(link).parent_path());
     }
 
 private:
@@ -91,16 +112,59 @@ private:
             found.error = "cannot read " + listed.string() + ": " + failed.message();
     }
 
+    static bool is_glob(std::string_view text) {
+        return text.find_first_of("*?[\\") != std::string_view::npos;
+    }
     static void match(const path& folder, path::iterator part, const path::iterator& end,
-                      bool named, log_listing& found) {
+                      bool named, bool with_rotated, log_listing& found) {
         if (part == end) return add(folder, 0, found);
         const std::string glob = part->string();
-        if (++part != end && glob.find_first_of("*?[\\") == std::string::npos)
-            return match(folder / glob, part, end, named, found);
+        if (++part != end && !is_glob(glob))
+            return match(folder / glob, part, end, named, with_rotated, found);
+        const auto matches = [&](const std::string& name) {
+            return ::fnmatch(glob.c_str(), name.c_str(), FNM_PERIOD) == 0;
+        };
         for_each_in(folder, named, found, [&](const auto&, const std::string& name) {
-            if (::fnmatch(glob.c_str(), name.c_str(), FNM_PERIOD) == 0)
-                match(folder / name, part, end, false, found);
+            if (matches(name)) {
+                match(folder / name, part, end, false, with_rotated, found);
+            } else if (with_rotated && part == end) {
+                if (const auto origin = former_name(name, matches))
+                    add_rotated(folder / name, folder / *origin, found);
+            }
         });
+    }
+
+    // Of a pattern without wildcards. If it is a link to the newest of some dated files, as
+    // cronolog keeps one, the earlier ones were that file too.
+    void list_rotated(log_listing& found) const {
+        const path origin = real_path(text_);
+        const std::string current = origin.filename().string();
+        std::error_code unknown;
+        const bool is_link = std::filesystem::is_symlink(text_, unknown);
+        const rotation newest(current, true);
+        const auto was_target = [&](const rotation& name) {
+            return name.series() == newest.series() && name < newest;
+        };
+        // The file may be readable in a folder that cannot be listed.
+        const std::string error = found.error;
+        for_each_in(
+            origin.parent_path(), false, found, [&](const auto& entry, const std::string& name) {
+                if (former_name(name, [&](const std::string& each) { return each == current; }) ||
+                    (is_link && was_target(rotation(name, true))))
+                    add_rotated(entry.path(), origin, found);
+            });
+        found.error = error;
+    }
+    template <class Matches>
+    static std::optional<std::string> former_name(const std::string& name, Matches matches) {
+        for (const std::string& each : names_before_rotation(name))
+            if (matches(each)) return each;
+        return std::nullopt;
+    }
+    static void add_rotated(const path& file, const path& origin, log_listing& found) {
+        log_listing one;
+        add(file, 0, one);
+        if (!one.files.empty()) found.rotated.push_back({one.files.front(), origin.string()});
     }
 
     void below(const path& folder, const std::string& prefix, log_listing& found) const {
@@ -137,10 +201,10 @@ private:
         } else if (S_ISREG(is.st_mode)) {
             found.files.push_back(
                 {file.string(), {is.st_dev, is.st_ino}, readable_file::stamp_of(is), name_hash});
+        } else if (S_ISLNK(is.st_mode)) {
+            found.links.push_back(file.string());
         } else if (!S_ISDIR(is.st_mode)) {
-            found.left_out.push_back(file.string() + (S_ISLNK(is.st_mode)
-                                                          ? ": a symbolic link"
-                                                          : ": neither a file nor a folder"));
+            found.left_out.push_back(file.string() + ": neither a file nor a folder");
         }
     }
 

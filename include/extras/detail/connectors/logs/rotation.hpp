@@ -10,11 +10,19 @@
 #include <string_view>
 #include <tuple>
 #include <utility>
+#include <vector>
 
 namespace joinery::extras::detail {
 
 inline std::string_view without_gz(std::string_view path) {
     return path.substr(0, path.size() - (path.ends_with(".gz") ? 3 : 0));
+}
+
+/// Also without the endings of archives that are not read.
+inline std::string_view without_compression(std::string_view path) {
+    for (const std::string_view ending : {".gz", ".xz", ".zst", ".bz2", ".lz4", ".zip"})
+        if (path.ends_with(ending)) return path.substr(0, path.size() - ending.size());
+    return path;
 }
 
 /// A rotated file's age, parsed from its name. That is more reliable than the modification time,
@@ -143,5 +151,16 @@ private:
     std::optional<int> number_;
     bool is_rising_ = false;
 };
+
+/// The names that a file may have had before it was rotated or compressed.
+inline std::vector<std::string> names_before_rotation(std::string_view name) {
+    const std::string_view unpacked = without_compression(name);
+    if (unpacked == name && name.find_first_of("0123456789") == std::string_view::npos) return {};
+    std::vector<std::string> names{std::string(unpacked), rotation(unpacked, true).series()};
+    // The name may have had a date of its own.
+    if (rotation(unpacked).number()) names.emplace_back(unpacked.substr(0, unpacked.rfind('.')));
+    std::erase(names, name);
+    return names;
+}
 
 } // namespace joinery::extras::detail
