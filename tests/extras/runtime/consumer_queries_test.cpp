@@ -119,6 +119,48 @@ TEST_CASE_FIXTURE(consumer_job, "until a drop has reached a worker, it warns and
     }));
 }
 
+TEST_CASE_FIXTURE(consumer_job, "while only some key groups have had a drop, nobody has a total") {
+    clicks.all = {{.records = {{0, "a"}}}, {.records = {{0, "b"}}}};
+    counting_worker former{*this}, dropping{*this}, spare{*this};
+    std::vector<counting_worker*> running;
+    const auto reach = [&](auto holds) {
+        return eventually([&] {
+            std::erase_if(running, [](counting_worker* each) { return !each->loop.step(2ms); });
+            return holds();
+        });
+    };
+    // The answers of all workers, some commits after these have become the members.
+    const auto totals_of = [&](std::size_t members) {
+        const auto status = [&] { return running.back()->loop.checkpoints().status(); };
+        REQUIRE(reach([&] { return running.size() == members; }));
+        REQUIRE(reach([&] { return status().members.size() == members; }));
+        const std::uint64_t epoch = status().epoch + 4;
+        REQUIRE(reach([&] { return status().epoch >= epoch; }));
+        std::string answers;
+        for (counting_worker* each : running) {
+            const auto total = each->loop.committed_total().value;
+            answers += total ? crdt::to_string(total->value()) : "-";
+        }
+        return answers;
+    };
+    const auto start = [&](counting_worker& worker) {
+        worker.start();
+        running.push_back(&worker);
+    };
+    start(former);
+    REQUIRE(totals_of(1) == "2");
+
+    dropping.loop.drop_totals();
+    start(dropping);
+    CHECK(totals_of(2) == "--");
+    start(spare); // it gets no partition
+    CHECK(totals_of(3) == "---");
+    former.loop.checkpoints().stop(); // the program with the drop leads now
+    CHECK(totals_of(2) == "--");
+    spare.loop.checkpoints().stop();
+    CHECK(totals_of(1) == "0");
+}
+
 TEST_CASE_FIXTURE(consumer_job, "other threads get answers that no recovery takes back") {
     counting_worker one{*this};
     one.start();

@@ -57,13 +57,17 @@ public:
         return {&merge, &is_readable, field_count<Summary>::value()};
     }
 
-    /// The summaries for which `is_dropped` holds count as empty, whatever their type.
+    /// The summaries for which `is_dropped` holds count as empty, whatever their type. A merge
+    /// notes that it lacks them.
     static summary_codec functions_without(auto is_dropped) {
         const auto merge_others = [=](std::span<const summary_bytes* const> all) {
             std::vector<const summary_bytes*> others;
             for (const summary_bytes* each : all)
                 if (!is_dropped(*each)) others.push_back(each);
-            return merge(others);
+            Summary sum = sum_of(others);
+            if constexpr (is_derived)
+                if (others.size() != all.size()) sum.note_partial_drop();
+            return encoded(sum);
         };
         const auto can_read = [=](const summary_bytes& stored) {
             return is_dropped(stored) || is_readable(stored);
@@ -72,12 +76,7 @@ public:
     }
 
     static summary_bytes merge(std::span<const summary_bytes* const> all) {
-        Summary sum{};
-        for (const summary_bytes* each : all) {
-            [[maybe_unused]] const Summary one = value_of(*each);
-            if constexpr (!is_unused) crdt::merge(sum, one);
-        }
-        return encoded(sum);
+        return encoded(sum_of(all));
     }
 
     static checkpoint_snapshot<summary_bytes> encode(checkpoint_snapshot<Summary>&& of) {
@@ -109,6 +108,17 @@ public:
     static auto decode(auto without_summary) { return without_summary; }
 
 private:
+    static Summary sum_of(std::span<const summary_bytes* const> all) {
+        Summary sum{};
+        for (const summary_bytes* each : all) {
+            [[maybe_unused]] const Summary one = value_of(*each);
+            if constexpr (is_derived)
+                sum.merge_other_groups(one);
+            else if constexpr (!is_unused)
+                crdt::merge(sum, one);
+        }
+        return sum;
+    }
     static bool is_readable(const summary_bytes& stored) {
         return known_fields_of(stored).has_value();
     }

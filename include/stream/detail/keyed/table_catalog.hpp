@@ -117,8 +117,8 @@ private:
         throw keyed_state_error(
             "keyed_state: " + name() + " of key group " + std::to_string(group.id()) + " has " +
             what +
-            (has_totals ? "; it has the consumer's totals, so keep their type, or call "
-                          "drop_totals with a new number"
+            (has_totals ? "; it has the consumer's totals, so keep their type and each field that "
+                          "it has had, or call drop_totals with a new number, which erases them"
                         : "; open it with the stored type, or give the new type a new id"));
     }
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "../../../../crdt/g_map.hpp"
+#include "../../../../crdt/lattice.hpp"
 #include "../../../../crdt/max_register.hpp"
 #include "../../../../crdt/min_register.hpp"
 #include "../../../../crdt/struct.hpp"
@@ -10,6 +11,7 @@
 
 #include <boost/hana/define_struct.hpp>
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <span>
@@ -29,6 +31,7 @@ namespace joinery::extras::detail {
 ///
 /// - `progress` is the least event time of the inputs that records have moved in this epoch.
 /// - `known_fields` is the number of fields of a program that has left further ones out.
+///   It is 0 in the merge of groups that differ in their last drop, where no field is whole.
 /// - `drops` is the number of the last drop_totals.
 template <class Totals>
 struct job_summary {
@@ -49,15 +52,25 @@ struct job_summary {
         if (!summary)
             throw std::runtime_error(std::string(wire::decode_error(error).what()) +
                                      "; keep the type of the totals, or call drop_totals with a "
-                                     "new number");
+                                     "new number, which erases them");
         if (r.skipped_fields() != 0) summary->note_skipped_fields();
         return std::move(*summary);
     }
     void note_skipped_fields() { known_fields.assign({}, field_count()); }
+    /// Only some groups have had the last drop_totals. A field of its own would be lost in the
+    /// merges of 0.9, and would keep its workers from leading, since they know fewer fields.
+    void note_partial_drop() { known_fields.assign({}, 0); }
+    void merge_other_groups(const job_summary& other) {
+        if (last_drop() != other.last_drop() && !crdt::is_bottom(*this) && !crdt::is_bottom(other))
+            note_partial_drop();
+        crdt::merge(*this, other);
+    }
     std::uint32_t last_drop() const { return drops.value().value_or(0); }
-    /// Whether no program with fewer fields has left out a part of the total.
+    /// Whether all groups have had the same drops, and no program with fewer fields has left out a
+    /// part of the total.
     bool has_whole_total() const {
-        return known_fields.value().value_or(field_count()) >= field_count();
+        const auto known = known_fields.value();
+        return !known || *known >= (std::max)(field_count(), 1U);
     }
 
 private:
