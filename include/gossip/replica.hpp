@@ -90,6 +90,7 @@ public:
     /// Either f(State&, replica_id), which makes exactly one mutator call and returns its delta; or
     /// f(changes<State>&), whose changes travel as one. What f has changed before it throws stands.
     /// Throws write_overruled; and value_too_large, which undoes the whole update in O(n).
+    /// An update that changes nothing returns latest(): it may repeat one that is not durable yet.
     template <class F>
     ticket update(F f) {
         const auto other = [&] { return core_->draw_id(); };
@@ -320,7 +321,7 @@ private:
             shared& delta = made.delta;
             if (!changed) {
                 inner.count_update(true);
-                return {};
+                return latest();
             }
             const auto spread = [&] { state_.spread_update(delta, bytes.size()); };
             const auto withhold = [&] { state_.withhold(delta); };

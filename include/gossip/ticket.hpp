@@ -15,7 +15,7 @@ enum class by : std::uint8_t {
 
 /// Names an update of a replica, as long as that runs.
 struct ticket {
-    std::uint64_t update = 0; ///< 0: it has changed nothing
+    std::uint64_t update = 0; ///< 0: there is nothing to wait for
     std::uint64_t item = 0;
     friend bool operator==(const ticket&, const ticket&) = default;
 };

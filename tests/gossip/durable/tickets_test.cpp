@@ -98,6 +98,9 @@ TEST_CASE("an update of one field, one of the state, and one that changes nothin
     simulated_store store;
     gossip::random chance(1);
     replica anna(identity_of("anna", 1, store, 1));
+    const auto none =
+        anna.update(&cart::items, [](auto& items, auto me) { return items.remove(me, "bread"); });
+    CHECK(anna.acknowledged(none, gossip::by::majority));
     const auto one =
         anna.update(&cart::items, [](auto& items, auto me) { return items.add(me, "milk"); });
     const auto two = anna.update([](cart& state, crdt::replica_id me) {
@@ -105,13 +108,31 @@ TEST_CASE("an update of one field, one of the state, and one that changes nothin
         delta.total = state.total.increment(me, 2);
         return delta;
     });
-    const auto none =
-        anna.update(&cart::items, [](auto& items, auto me) { return items.remove(me, "bread"); });
-    CHECK(anna.acknowledged(none, gossip::by::majority));
     CHECK_FALSE(anna.acknowledged(one, gossip::by::majority));
     store.sync(anna, chance);
     CHECK(anna.acknowledged(one, gossip::by::majority)); // of one
     CHECK(anna.acknowledged(two, gossip::by::majority));
+}
+
+TEST_CASE("a retry that changes nothing is acknowledged no earlier than the first attempt") {
+    trio all;
+    replica& anna = all.net.engine(0);
+    add(anna, "milk");
+    all.run(5s);
+    const auto remove = [&] {
+        return anna.update(&cart::items,
+                           [](auto& items, auto me) { return items.remove(me, "milk"); });
+    };
+    all.syncs = {true, false, false};
+    remove();
+    const auto retry = remove();
+    CHECK_FALSE(anna.acknowledged(retry, gossip::by::here));
+    all.run(1s);
+    CHECK(anna.acknowledged(retry, gossip::by::here));
+    CHECK_FALSE(anna.acknowledged(retry, gossip::by::majority_stored));
+    all.syncs = {true, true, true};
+    all.run(1s);
+    CHECK(anna.acknowledged(retry, gossip::by::majority_stored));
 }
 
 TEST_CASE("what an update has changed before it throws stands, and is stored") {
