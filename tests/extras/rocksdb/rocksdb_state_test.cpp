@@ -15,6 +15,7 @@
 #include <csignal>
 #include <fstream>
 #include <sys/resource.h>
+#include <sys/stat.h>
 
 namespace rocksdb_state_test {
 
@@ -165,6 +166,16 @@ TEST_CASE("only a folder of its own is emptied, and by one state at a time") {
     std::filesystem::create_directories(folder.path() / "own/state/left by a crash");
     const auto again = extras::rocksdb_state(folder.path() / "own");
     CHECK_FALSE(std::filesystem::exists(folder.path() / "own/state/left by a crash"));
+}
+
+TEST_CASE("other users cannot read the local state, whatever the umask is") {
+    const scratch folder;
+    const ::mode_t before = ::umask(0);
+    const auto store = extras::rocksdb_state(folder.path());
+    ::umask(before);
+    REQUIRE(std::filesystem::exists(folder.path() / "state/rocksdb"));
+    CHECK(std::filesystem::status(folder.path() / "state").permissions() ==
+          std::filesystem::perms::owner_all);
 }
 
 /// Meanwhile no file can grow beyond a megabyte.

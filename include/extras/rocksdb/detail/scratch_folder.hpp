@@ -30,6 +30,8 @@ public:
             if (!lock_->is_held()) throw std::runtime_error("its file system has no locks");
             std::filesystem::remove_all(path());
             std::filesystem::create_directory(path());
+            // RocksDB's files follow the umask, and have the state in plain text.
+            std::filesystem::permissions(path(), std::filesystem::perms::owner_all);
         } catch (const std::runtime_error& failed) {
             fail(failed.what());
         }
