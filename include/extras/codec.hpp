@@ -36,6 +36,8 @@ public:
     virtual std::string open(std::string_view associated, std::string_view sealed) = 0;
     /// Whether seal() would use the same key.
     virtual bool is_current(std::string_view sealed) = 0;
+    /// Whether `text` is a file of keys, such as the one that this ring reads.
+    virtual bool is_key_file(std::string_view /*text*/) { return false; }
 };
 
 /// Compresses and then encrypts what is stored, for encoded_store, encoded_backend and the tool.

@@ -34,6 +34,7 @@ public:
         for (auto& each : all) {
             auto& frames = ends_[each.name];
             if (!each.readable) continue;
+            expect_no_keys(each);
             frames.emplace().read(codec_, each);
             (frames->is_torn ? torn : frames->is_stale ? stale : whole).push_back(&each);
         }
@@ -73,6 +74,13 @@ public:
 private:
     using kind = storage::store_request::kind;
 
+    /// Encrypting a ring with its own key would lose that key, and so all records.
+    void expect_no_keys(const storage::stored_record& record) const {
+        if (codec_.keys && codec_.keys->is_key_file(detail::text_view(record.bytes)))
+            throw storage::store_failure("the file " + record.name +
+                                         " has keys, and would be encrypted as a record: move it "
+                                         "out of the member's folder");
+    }
     void rewrite(storage::stored_record& record) {
         const storage::store_request write{0, kind::replace, record.name, record.bytes};
         const storage::store_result done = perform({&write, 1}).front();

@@ -19,7 +19,7 @@ namespace joinery::extras {
 /// What a pass of encoded_store::reencrypt has found. `reason` says why a value was left.
 struct reencrypt_result : storage::status {
     std::size_t rewritten = 0;
-    std::size_t left = 0; ///< they have a ttl, cannot be decoded, or were written meanwhile
+    std::size_t left = 0; ///< such as those that have a ttl or were written meanwhile
 
     /// Whether every value had the first key already.
     bool is_done() const { return ok() && rewritten + left == 0; }
@@ -41,14 +41,15 @@ public:
 
     /// Rewrites with the first key each value that has another, by compare-and-set. A store does
     /// not tell a value's ttl, so those that have one are left to expire. Whether a plain value has
-    /// one is unknown: it is left too, unless `plain_ttl` gives it a new one (0: none).
+    /// one is unknown: it is left too, unless `plain_ttl` gives it a new one (0: none). So are
+    /// plain values under members/, where `--data URL` stores, unless `prefix` begins with that.
     reencrypt_result reencrypt(std::string_view prefix = {},
                                std::optional<milliseconds> plain_ttl = {}) {
         if (!capabilities().has_ttl) plain_ttl = milliseconds(0);
         reencrypt_result pass{{storage::outcome::ok}};
         const storage::status scanned = inner().for_each(prefix, [&](const storage::entry& old) {
             if (!pass.ok() || codec_.is_current(old.value)) return;
-            const storage::status done = rewrite(old, plain_ttl);
+            const storage::status done = rewrite(old, prefix, plain_ttl);
             ++(done.ok() ? pass.rewritten : pass.left);
             if (!done.ok()) pass.reason = done.reason;
             if (done.outcome != storage::outcome::conflict) pass.outcome = done.outcome;
@@ -58,7 +59,14 @@ public:
 
 private:
     /// `conflict` if the value is left, and the pass can go on.
-    storage::status rewrite(const storage::entry& old, std::optional<milliseconds> ttl) try {
+    storage::status rewrite(const storage::entry& old, std::string_view prefix,
+                            std::optional<milliseconds> ttl) try {
+        constexpr std::string_view members = "members/";
+        if (old.key.starts_with(members) && !prefix.starts_with(members) &&
+            !codec::has_header(old.value))
+            return {storage::outcome::conflict,
+                    about(old.key) + "it may be a member's record, which is read without this "
+                                     "store; name each prefix that is to be encrypted"};
         if (codec::has_header(old.value)) ttl = milliseconds(0);
         if (!ttl || codec::has_ttl(old.value))
             return {storage::outcome::conflict,

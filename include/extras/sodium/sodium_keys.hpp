@@ -80,6 +80,13 @@ public:
     bool is_current(std::string_view sealed) override {
         return sealed.substr(0, id_bytes) == first().id;
     }
+    bool is_key_file(std::string_view text) override try {
+        if (text.size() > max_file_bytes) return false;
+        return std::ranges::any_of(parse(std::string(text), where_),
+                                   [](const key& each) { return !each.id.empty(); });
+    } catch (const storage::store_error&) {
+        return false;
+    }
 
     /// Its errors never quote the text.
     static std::vector<key> parse(std::string text, const std::string& where) {
@@ -109,6 +116,7 @@ public:
 private:
     using clock = std::chrono::steady_clock;
     static constexpr std::size_t id_bytes = 8, before = id_bytes + 24, tag_bytes = 16;
+    static constexpr std::size_t max_file_bytes = std::size_t{64} << 10U;
 
     static storage::store_error denied(const std::string& what) {
         return {storage::store_error::cause::denied, what};

@@ -328,6 +328,41 @@ TEST_CASE("a pass leaves what has a ttl, cannot be decoded or was written meanwh
     CHECK(inner.get("lasting").value == "newer");
 }
 
+TEST_CASE("a pass over a whole store leaves the records of a member readable") {
+    const keyed ring(old_key + "plain");
+    const auto inner = std::make_shared<testing::memory_store>();
+    const auto open = [&] { return storage::key_value_backend(inner, "members/anna/"); };
+    opened anna(open(), {});
+    REQUIRE(anna.write(kind::replace, "replica", "first"));
+    inner->put("cards/anna", secret);
+    inner->put("members/of-the-club/bert", secret);
+
+    extras::encoded_store db(*inner, ring.how);
+    const auto pass = db.reencrypt("", 0s);
+    CHECK(pass.rewritten == 1);
+    CHECK(pass.reason.contains("it may be a member's record"));
+    CHECK(!db.reencrypt("", 0s).is_done());
+    CHECK(anna.write(kind::append, "replica", ", second"));
+    CHECK(opened(open(), {}).found == texts{{"replica", "first, second"}});
+
+    CHECK(db.reencrypt("members/of-the-club/", 0s).rewritten == 1);
+    ring.set(new_key + old_key);
+    CHECK(db.reencrypt().rewritten == 2);
+}
+
+TEST_CASE("a ring that lies in the folder is not encrypted with its own key") {
+    for (const std::string& keys : {old_key, "# since May\n" + old_key + "plain\n"}) {
+        const scratch folder;
+        write_file(folder.path() / "keys", keys);
+        write_file(folder.path() / "replica", secret);
+        const texts before = files_in(folder.path());
+        const extras::codec how{.keys = extras::sodium_keys({.file = folder.path() / "keys"})};
+        CHECK_THROWS_WITH_AS(opened(storage::file_backend(folder.path()), how),
+                             Contains("the file keys has keys"), store_failure);
+        CHECK(files_in(folder.path()) == before);
+    }
+}
+
 TEST_CASE("keys are rotated under load, with a kill in the middle") {
     constexpr int keys = 60, counters = 8;
     const keyed ring;
