@@ -7,6 +7,7 @@
 #include "detail/connectors/files/file_form.hpp"
 #include "detail/connectors/files/file_list.hpp"
 #include "detail/connectors/files/partition_files.hpp"
+#include "detail/connectors/files/unread_files.hpp"
 
 #include <algorithm>
 #include <cstddef>
@@ -29,6 +30,7 @@ struct files_options {
     std::size_t max_line = std::size_t{1} << 20; ///< bytes; a longer line throws
     /// Leave out, with a warning, what may have records and is not read: an unreadable file or
     /// folder, a symbolic link out of the folder, an archive. Otherwise the constructor throws.
+    /// `files` then reads an archive as it is.
     bool skips_unreadable = false;
 };
 
@@ -58,7 +60,7 @@ public:
             for (const auto& each : list_.of(p)) {
                 parts.push_back(
                     {each.path, parts.empty() ? 0 : parts.back().end(), each.size, each.stamp});
-                warn_unless_plain(p, each.path);
+                check_head(p, each.path, options.skips_unreadable);
             }
             partitions_.push_back({detail::partition_files(std::move(parts), options.max_line),
                                    list_.generation(p, "")});
@@ -94,10 +96,15 @@ private:
         std::uint64_t generation = 0;
     };
 
-    void warn_unless_plain(std::uint32_t p, const std::string& path) {
+    void check_head(std::uint32_t p, const std::string& path, bool reads_archives) {
         std::string head(detail::head_size, '\0');
         const auto got = detail::readable_file(path).read(head.data(), head.size(), 0);
         head.resize(got < 0 ? 0 : static_cast<std::size_t>(got));
+        const std::string container(detail::container_of(head));
+        if (!reads_archives && !container.empty() && detail::may_hide_records(container))
+            throw stream::source_failure(detail::printable(
+                "cannot read " + path + ": it holds " + container +
+                "; extras::text_files unpacks gzip, and skips_unreadable takes the raw bytes"));
         if (const std::string why(detail::not_plain(head)); !why.empty())
             list_.warn(p, path + " holds " + why +
                               ", which extras::files reads as raw bytes; see extras::text_files");

@@ -256,7 +256,9 @@ TEST_CASE("files keeps the bytes of such a file, and warns once") {
                                                           {"Z\u00fcrich", ""}}) {
         const scratch folder;
         write_file(folder.path() / "a", bytes);
-        extras::files from(folder.path(), {.partitions = 1});
+        if (cause == "gzip")
+            CHECK_THROWS_WITH(extras::files(folder.path()), Contains("text_files"));
+        extras::files from(folder.path(), {.partitions = 1, .skips_unreadable = cause == "gzip"});
         CHECK((rest(from) == texts{bytes}));
         const std::string said = warnings(from);
         CHECK(said.find(cause) != std::string::npos);
