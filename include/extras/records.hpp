@@ -8,6 +8,8 @@
 
 #include <exception>
 #include <memory>
+#include <string_view>
+#include <type_traits>
 #include <unistd.h>
 
 namespace joinery::extras {
@@ -62,23 +64,24 @@ public:
 
     /// Calls f(T&, replica_id) once, and merges into the record what it has changed, and the delta
     /// if it returns one. With `only_store`, each attempt calls it. Throws records_error.
+    /// An f that takes the value by value and returns no delta of it does not compile.
     template <class F>
     void update(const std::string& key, F f) {
-        warn_if_lost<T, F>();
+        require_effect<T, F>();
         const auto made =
             update_each({&key, 1}, [&](auto&, T& all, auto id) { return f(all, id); });
         if (!made[0].ok()) throw records_error(made[0]);
     }
     template <class Field, class F>
     void update(const std::string& key, Field T::* field, F f) {
-        warn_if_lost<Field, F>();
+        require_effect<Field, F>();
         update(key, [&](T& all, crdt::replica_id id) { run(all.*field, f, all.*field, id); });
     }
     /// The same with f(key, T&, replica_id), in one read and one write for all keys. Each key has
     /// its own result. If it throws, some may have applied.
     template <class F>
     [[nodiscard]] std::vector<storage::status> update_each(std::span<const std::string> keys, F f) {
-        warn_if_lost<T, F, const std::string&>();
+        require_effect<T, F, const std::string&>();
         detail::call_deadline end(options_.timeout);
         const auto left = [&] { return end.left(); };
         const auto names = prefixed(keys);
@@ -196,13 +199,23 @@ private:
         return true;
     }
 
+    /// f(key..., state, id) takes the state by value, whichever way it takes the key.
+    template <class State, class F, class Result, class... Key>
+    static constexpr bool takes_copy() {
+        using crdt::detail::has_leading_parameters;
+        using id = crdt::replica_id&;
+        return has_leading_parameters<F, Result, id, Key..., State> ||
+               has_leading_parameters<F, Result, id, std::decay_t<Key>..., State> ||
+               has_leading_parameters<F, Result, id, std::string_view, State> ||
+               has_leading_parameters<F, Result, id, const std::string_view&, State>;
+    }
     template <class State, class F, class... Key>
-    static void warn_if_lost() {
-        using crdt::detail::has_signature;
-        crdt::detail::warn_if_lost<
-            F, has_signature<F, void, Key..., State, crdt::replica_id> ||
-                   has_signature<F, void, Key..., State, const crdt::replica_id&> ||
-                   has_signature<F, void, std::decay_t<Key>..., State, crdt::replica_id>>();
+    static void require_effect() {
+        using result = std::invoke_result_t<F&, Key..., State&, crdt::replica_id&>;
+        if constexpr (!std::is_same_v<std::decay_t<result>, State>)
+            static_assert(!takes_copy<State, F, result, Key...>(),
+                          "the function of an update takes the value by value and returns no delta "
+                          "of it, so its changes would be lost: take it by reference");
     }
     template <class State, class F, class... Arguments>
     static void run(State& state, F& f, Arguments&&... arguments) {

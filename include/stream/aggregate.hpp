@@ -61,8 +61,9 @@ public:
         static_assert(std::invocable<const F&, const message&, collector<Key, Row, Emitted>&>,
                       "the function of a job cannot be mutable: a replay must give the same rows");
         using out = collector<Key, Row, Emitted>;
-        if constexpr (crdt::detail::has_signature<F, void, const message&, out> ||
-                      crdt::detail::has_signature<F, void, message, out>)
+        using result = std::invoke_result_t<F&, const message&, out&>;
+        if constexpr (crdt::detail::has_signature<F, result, const message&, out> ||
+                      crdt::detail::has_signature<F, result, message, out>)
             function_ = detail::takes_collector_by_value<F>{std::move(function)};
         else
             function_ = std::move(function);

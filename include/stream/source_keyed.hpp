@@ -10,9 +10,9 @@
 #include <concepts>
 #include <cstdint>
 #include <limits>
-#include <stdexcept>
 #include <string_view>
 #include <tuple>
+#include <type_traits>
 #include <utility>
 
 namespace joinery::stream {
@@ -83,16 +83,15 @@ struct source_keyed {
     using schema_parameters = std::tuple<M>;
 
     /// Calls f(M&) on the source's own sum and returns the delta. If f throws, nothing changed.
-    /// Throws std::logic_error if f takes the sum by value.
     template <class F>
     source_keyed update(crdt::replica_id source, F f) {
+        static_assert(!crdt::detail::has_signature<F, std::invoke_result_t<F&, M&>, M>,
+                      "the function of update() takes the sum by value, so its changes would be "
+                      "lost: take it by reference");
         source_keyed delta;
         delta.sources = sources.update(source, source, [&](contribution<M>& own, crdt::replica_id) {
             contribution<M> next = own;
             f(next.sum);
-            if constexpr (crdt::detail::has_signature<F, decltype(f(next.sum)), M>)
-                throw std::logic_error("source_keyed: the function of update() takes the sum by "
-                                       "value, so its change is lost: take it by reference");
             ++next.version;
             auto change = next;
             own = std::move(next);

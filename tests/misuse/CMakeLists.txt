@@ -60,9 +60,13 @@ joinery_built_by(aggregate "\"${CMAKE_CXX_COMPILER}\" ${flags} -fsyntax-only \
 # So does each of these five, before any other error.
 joinery_built_by(shards "\"${CMAKE_CXX_COMPILER}\" ${flags} -fsyntax-only \
   \"$0/tests/misuse/shards.cpp\" 2>&1 | grep error: | head -5 | grep -c 'error: static' | grep -x 5")
-# Five functions that lose their changes get a warning, which is never an error.
-joinery_built_by(lost_changes "\"${CMAKE_CXX_COMPILER}\" ${flags} -Werror -S \
-  -o /dev/null \"$0/tests/misuse/lost_changes.cpp\" 2>&1 | grep -c 'warning:.*by value' | grep -x 5")
+# Each function whose changes would be lost is an error, also where Joinery is a system header.
+set(lost "\"${CMAKE_CXX_COMPILER}\" -std=c++23 -isystem \"$0/include\" -fsyntax-only")
+joinery_built_by(lost_changes "${lost} \"$0/tests/misuse/lost_changes.cpp\" 2>&1 | \
+  grep -c 'error: static.*would be lost' | grep -x 14")
+joinery_built_by(lost_deltas "${lost} \"$0/tests/misuse/lost_deltas.cpp\" 2>&1 | \
+  grep -c 'error: static.*returns the delta' | grep -x 8")
+joinery_misuse(lost_rows "no matching")
 
 find_program(JOINERY_GXX g++)
 mark_as_advanced(JOINERY_GXX)

@@ -2,6 +2,7 @@
 // The checks that explain a mistake refuse nothing that works.
 #include <crdt/g_counter.hpp>
 #include <crdt/g_map.hpp>
+#include <extras/records.hpp>
 
 #include <functional>
 #include <utility>
@@ -37,4 +38,16 @@ void update(crdt::g_map<int, g_counter>& pages, replica_id self, g_counter& kept
     pages.update(self, 1,
                  [](auto& visits, auto id) { return derived_delta{visits.increment(id)}; });
     pages.update(self, 1, lvalues_only{});
+}
+
+void update(joinery::extras::records<g_counter>& pages) {
+    pages.update("a", [](auto& visits, auto me) { visits.increment(me); });
+    pages.update("a", [](auto&& visits, const auto& me) { visits.increment(me); });
+    pages.update("a", [](auto visits, auto me) { return visits.increment(me); });
+    pages.update("a", [](const auto& visits, auto) { return visits.value(); });
+    pages.update("a", lvalues_only{});
+    (void)pages.update_each({}, [](std::string_view, auto& all, auto me) { all.increment(me); });
+    (void)pages.update_each({}, [](auto key, auto all, auto me) {
+        return key.c_str() != nullptr ? all.increment(me) : g_counter();
+    });
 }

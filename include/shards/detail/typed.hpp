@@ -73,18 +73,26 @@ auto typed_visitor(F& f) {
     };
 }
 
+/// A query takes its answer by value, whichever way it takes the name and the state.
+template <class Q, class State, class Answer = typename Q::answer,
+          class Result = std::invoke_result_t<const Q&, Answer&, std::string_view&, const State&>>
+concept copies_answer =
+    crdt::detail::has_leading_parameters<Q, Result, const State&, Answer, std::string_view> ||
+    crdt::detail::has_leading_parameters<Q, Result, const State&, Answer,
+                                         const std::string_view&> ||
+    crdt::detail::has_leading_parameters<Q, Result, const State&, Answer, std::string_view&>;
+
 template <class State, class Query>
 struct typed_fold final : fold {
+    static_assert(std::is_empty_v<typename Query::answer> || !copies_answer<Query, State>,
+                  "a query takes its answer by value, so its changes would be lost: take it by "
+                  "reference");
+
     Query query{};
     typename Query::answer sum{};
 
     void add(std::string_view name, const value& space) override {
         std::as_const(query)(sum, name, typed_value<State>::of(space));
-        using result = typename Query::answer;
-        crdt::detail::warn_if_lost<
-            Query,
-            !std::is_empty_v<result> &&
-                crdt::detail::has_signature<Query, void, result, std::string_view, const State&>>();
     }
     void write(wire::writer& w) const override { wire::put(w, sum); }
 };

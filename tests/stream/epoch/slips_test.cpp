@@ -12,7 +12,6 @@
 
 #include <doctest/doctest.h>
 
-#include <stdexcept>
 #include <string>
 
 // NOLINTBEGIN(performance-unnecessary-value-param): the copies are what is tested
@@ -123,12 +122,6 @@ TEST_CASE("accumulators and windows count if the function takes its state by val
     }
     REQUIRE(sum.state().slot(crdt::replica_id::of("east", 0)) == 3);
     CHECK(windows.find(0)->slot(anna) == 3);
-}
-
-TEST_CASE("a function that changes a copy and has no delta to return is refused") {
-    stream::source_keyed<total> sums;
-    CHECK_THROWS_AS(sums.update(anna, [](auto sum) { sum.combine({1}); }), std::logic_error);
-    CHECK(sums.find(anna) == nullptr);
 }
 
 } // namespace slips_test

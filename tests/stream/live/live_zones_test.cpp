@@ -260,8 +260,12 @@ TEST_CASE("a function that takes `out` by value stops its job only if it writes 
         out.add(0, timestamp(), {1, 1, 1, 1});
     };
     const auto observe = [](const stream::message&, auto out) { out.observe(timestamp()); };
-    for (const aggregate& job :
-         {aggregate({.size = 24h}, add), aggregate({.size = 24h}, observe)}) {
+    const auto with_result = [](const stream::message&, auto out) {
+        out.observe(timestamp());
+        return true;
+    };
+    for (const aggregate& job : {aggregate({.size = 24h}, add), aggregate({.size = 24h}, observe),
+                                 aggregate({.size = 24h}, with_result)}) {
         run loses(job);
         loses.send({"any"});
         CHECK(loses.says(kind::stopped, "auto& out"));

@@ -19,6 +19,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
@@ -98,8 +99,7 @@ struct folded_job {
     public:
         state(const folded_job&, const state_settings& settings)
             : first_actor_(crdt::replica_id::of(std::to_string(settings.partition), 0)) {
-            check_batch<Job, std::string_view>();
-            check_batch<Job, const message&>();
+            check_batch<Job, std::conditional_t<job<Job>, std::string_view, const message>>();
         }
 
         std::optional<dead_reason> process(const folded_job& of, const message& record,

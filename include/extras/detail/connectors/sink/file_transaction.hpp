@@ -57,6 +57,11 @@ inline void append_csv(std::string& line, const sink_value& value) {
 /// What a step appends to the files of its slot.
 class file_transaction {
 public:
+    file_transaction() = default;
+    /// The rows that a function wrote to a copy would be lost.
+    file_transaction(const file_transaction&) = delete;
+    file_transaction& operator=(const file_transaction&) = delete;
+
     /// Appends to the file `lines`, as it is.
     void write(std::string_view text) { added_["lines"] += text; }
     /// Appends a line of CSV to the file TABLE.csv. Throws sink_error if that is no file name.
