@@ -44,7 +44,7 @@ struct write_options {
 /// Of a read or a scatter.
 struct read_options {
     duration deadline = std::chrono::seconds(5); ///< counted from the next tick
-    bool partial = false;                        ///< falls back to a partial copy
+    bool partial = false;                        ///< accepts a partial copy, and missing shards
     token after = {};                            ///< applies to its own shard
 };
 

@@ -17,7 +17,7 @@ using wire::name_of;
 /// How a call has ended.
 enum class outcome : std::uint8_t {
     done,    ///< a write is on as many disks as were asked for
-    refused, ///< it ran nowhere, and never will
+    refused, ///< it ran nowhere, and never will; or a scatter misses shards
     threw,   ///< the command or query threw; the command's earlier changes stand
     unknown  ///< a write may have run, or may still run, once
 };
@@ -71,7 +71,8 @@ struct read_result {
 
 /// Which shards a scatter has counted. Each counts in at most one answer; the lists are sorted.
 struct coverage {
-    /// `done` even if shards are missing; `refused` if all are.
+    /// `refused` if a shard is missing; with read_options::partial, only if all are. The rest is
+    /// filled either way.
     shards::outcome outcome = shards::outcome::refused;
     shards::reason reason = shards::reason::none; ///< why shards are missing
     std::vector<std::uint32_t> missing = {};      ///< counted nowhere

@@ -5,6 +5,7 @@
 
 #include <doctest/doctest.h>
 
+#include <algorithm>
 #include <chrono>
 #include <functional>
 #include <optional>
@@ -68,6 +69,26 @@ TEST_CASE("a command that throws keeps its earlier changes, and a query that thr
     CHECK(found.error == "poison");
     CHECK(found.missing == std::vector{0U});
     CHECK(all[0].status().counters.writes_threw == 1);
+}
+
+TEST_CASE("a scatter that misses shards is refused, unless it may be partial") {
+    bank all(5, {.shards = 32});
+    REQUIRE(all.settle());
+    for (int i = 0; i < 100; ++i) all.write(0, std::to_string(i), increment{});
+    const auto owners = all.owners(0);
+    const std::size_t via = all.all_but(owners)[0];
+    for (const std::size_t down : owners) all.net.stop(down);
+    all.net.run_for(20s);
+
+    const auto found = all.scatter(via, total{});
+    CHECK(ending(found) == "refused unavailable");
+    CHECK(std::ranges::contains(found.missing, 0U));
+    CHECK(found.covered > 0);
+    CHECK_FALSE(found.answers.empty());
+
+    const auto some = all.scatter(via, total{}, {.partial = true});
+    CHECK(ending(some) == "done");
+    CHECK(some.covered == found.covered);
 }
 
 TEST_CASE("calls wait for the founding, and say so if it does not come") {

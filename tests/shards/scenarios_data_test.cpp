@@ -244,6 +244,10 @@ TEST_CASE("cut off from all who have a write, a read with its token is refused")
     }
     const auto found = all.scatter(reader, total{}, {1s, true, token});
     CHECK(found.missing == std::vector{token.shard});
+    CHECK(ending(found) == "done behind_token");
+    const auto whole = all.scatter(reader, total{}, {.deadline = 1s, .after = token});
+    CHECK(ending(whole) == "refused behind_token");
+    CHECK(std::ranges::count(whole.missing, token.shard) == 1);
     all.net.heal();
     CHECK(count_of(all.read(reader, space, {.deadline = 1min, .after = token})) == 2);
     CHECK(all.verdict() == "exact");
@@ -273,7 +277,7 @@ TEST_CASE("a scatter counts each shard once despite pauses, and keeps its deadli
     const auto found = all.scatter(via, total{}, {.deadline = 3s});
     CHECK(all.net.now() - begun >= 3s);
     CHECK(all.net.now() - begun < 3s + 20ms);
-    CHECK(found.outcome == outcome::done);
+    CHECK(found.outcome == outcome::refused);
     REQUIRE(std::ranges::count(found.missing, 0U) == 1);
     std::size_t counted = 0;
     for (std::size_t i = 0; i < all.counters; ++i)

@@ -361,7 +361,7 @@ private:
         open_calls_ -= whole->weight;
         counters& all = at_.env.counters;
         if (whole->asks.does == verb::fold)
-            summarise(ending);
+            summarise(ending, whole->may_be_partial);
         else if (!whole->writes())
             ++(ended == outcome::done ? all.reads_done : all.reads_failed);
         else if (ended == outcome::done || ended == outcome::refused)
@@ -370,14 +370,15 @@ private:
             ++(ended == outcome::threw ? all.writes_threw : all.writes_unknown);
         at_.env.finished.push_back(std::move(whole));
     }
-    void summarise(coverage& ending) const {
+    void summarise(coverage& ending, bool may_be_partial) const {
         for (auto* list : {&ending.missing, &ending.partial, &ending.stale})
             std::ranges::sort(*list);
         const std::size_t all = at_.env.layout.shards;
         const std::size_t lacking = ending.missing.size() + ending.partial.size();
         ending.covered = static_cast<double>(all - lacking) / static_cast<double>(all);
-        if (ending.outcome == outcome::refused && ending.missing.size() < all)
-            ending.outcome = outcome::done;
+        const bool suffices = may_be_partial ? ending.missing.size() < all : ending.missing.empty();
+        if (ending.outcome != outcome::threw)
+            ending.outcome = suffices ? outcome::done : outcome::refused;
         ++at_.env.counters.scatters;
         at_.env.counters.scatters_incomplete += lacking != 0 ? 1 : 0;
     }
