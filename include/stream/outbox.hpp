@@ -231,9 +231,10 @@ private:
         const bool is_rolled_back = oldest < *epoch && *epoch <= run_.committed;
         if (own.is_read || !(is_rolled_back || options_.accepts_any_sink)) {
             run_.failure =
-                both + (*epoch <= oldest
-                            ? ": the sink has lost commits, or is another one"
-                            : ": this generation is over, or the store has lost commits");
+                both +
+                (*epoch <= oldest ? ": the sink has lost commits, or is another one"
+                                  : ": this generation is over, or the store has lost commits") +
+                ". A second job that writes to the same sink also causes this";
             return false;
         }
         warning_ = both + (is_rolled_back ? ": the job was rolled back, so output may repeat"

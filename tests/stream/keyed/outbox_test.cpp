@@ -336,6 +336,20 @@ TEST_CASE("a restore clears what an older release has left beside the chunks tha
     CHECK(stored_outbox::size_of(found.tables.chunk_types) == 0);
 }
 
+TEST_CASE("a job that finds another's output in its sink names a second job as a cause") {
+    journal_keeper one_job, other_job;
+    sink shared;
+    owner one(one_job);
+    for (int left = 3; left > 0; --left) {
+        one.deliver(shared);
+        one.run_epoch(one_job);
+    }
+    owner other(other_job);
+    other.deliver(shared);
+    CHECK_FALSE(other.has_restored);
+    CHECK(Contains("second job").checkWith(other.failure.c_str()));
+}
+
 TEST_CASE("a sink that has lost commits is refused, unless the option accepts it") {
     journal_keeper job;
     sink former, fresh;
