@@ -38,8 +38,6 @@ void check_output(const path& folder) {
 
 TEST_CASE("a consumer keeps its windows, its total, and the details of a dead letter") {
     stored().for_each_copy("totals", [](const path& folder) {
-        for (const std::string column : {"record_key", "record_time", "record_headers"})
-            sinks(folder).run("ALTER TABLE joinery_dead_letters ADD COLUMN " + column);
         check_output(folder);
         CHECK(sinks(folder).run(
                   "SELECT record_key || ' ' || time(record_time) || ' ' || "

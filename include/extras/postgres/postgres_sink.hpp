@@ -92,7 +92,7 @@ public:
         in_transaction({table_id_, static_cast<std::int32_t>(step.slot.number)}, [&] {
             if (replace_key(step))
                 transaction(server_).fill(rows, tables_, step.dead_letters,
-                                          [&] { return has_detail_columns(); });
+                                          [&] { return provide_detail_columns(); });
             else
                 after = select_key(step.slot);
         });
@@ -143,7 +143,8 @@ private:
             make(tables_.dead_letters,
                  "reason text NOT NULL, partition bigint NOT NULL, record_offset numeric(20) NOT "
                  "NULL, place text NOT NULL, detail text NOT NULL, record bytea NOT NULL, "
-                 "stored_at timestamptz NOT NULL DEFAULT now()");
+                 "stored_at timestamptz NOT NULL DEFAULT now(), "
+                 "record_key bytea, record_time timestamptz, record_headers text");
             const auto id = server_.ask("SELECT $1::regclass::oid::int::text", tables_.steps);
             table_id_ = std::stoi(detail::text_at(id, 0, 0));
         });
@@ -207,12 +208,23 @@ private:
         if (PQntuples(server_.ask("SELECT WHERE to_regclass($1) IS NULL", table).get()) != 0)
             server_.run("CREATE TABLE " + table + " (" + columns + ")");
     }
-    bool has_detail_columns() {
-        const auto found = server_.ask(
-            "SELECT FROM pg_attribute WHERE attrelid = to_regclass($1) AND attname IN (" +
-                std::string(detail::letter_detail_columns) + ')',
-            tables_.dead_letters);
-        return PQntuples(found.get()) == 3;
+    // Not at the start, since ALTER TABLE waits for all readers, and most jobs never need it.
+    bool provide_detail_columns() {
+        const std::string& table = tables_.dead_letters;
+        const auto found =
+            server_.ask("SELECT FROM pg_attribute WHERE attrelid = to_regclass($1) AND "
+                        "attname IN ('record_key', 'record_time', 'record_headers')",
+                        table);
+        if (PQntuples(found.get()) == 3) return true;
+        const auto owned = server_.ask("SELECT FROM pg_class WHERE oid = to_regclass($1) AND "
+                                       "relkind IN ('r', 'p') AND pg_has_role(relowner, 'USAGE')",
+                                       table);
+        if (PQntuples(owned.get()) == 0) return false;
+        server_.run(
+            "ALTER TABLE " + table +
+            " ADD IF NOT EXISTS record_key bytea, "
+            "ADD IF NOT EXISTS record_time timestamptz, ADD IF NOT EXISTS record_headers text");
+        return true;
     }
     // A key is visible without the standby having it if that wait was canceled, or the server has
     // restarted. A row lock is logged, so its commit waits again; this kind blocks no step.

@@ -103,11 +103,13 @@ public:
                             " (reason TEXT NOT NULL, partition INTEGER NOT NULL, record_offset "
                             "INTEGER NOT NULL, place TEXT NOT NULL, detail TEXT NOT NULL, record "
                             "BLOB NOT NULL, stored_at TEXT NOT NULL DEFAULT "
-                            "(strftime('%Y-%m-%dT%H:%M:%fZ', 'now')))",
+                            "(strftime('%Y-%m-%dT%H:%M:%fZ', 'now')), "
+                            "record_key BLOB, record_time TEXT, record_headers TEXT)",
                         {});
         all.guard<sink_error>([&] {
             transaction(statements_).fill(rows, tables_, step.dead_letters, [&] {
-                return has_detail_columns();
+                add_detail_columns();
+                return true;
             });
         });
         save(step.slot, step.to);
@@ -145,10 +147,18 @@ private:
     using database = detail::sqlite_file<stream::store_failure>;
     using statement = detail::sqlite_statement;
 
-    bool has_detail_columns() {
-        return database_.query("SELECT count(*) FROM pragma_table_info('" + tables_.dead_letters +
-                               "') WHERE name IN (" + std::string(detail::letter_detail_columns) +
-                               ')') == "3";
+    void add_detail_columns() {
+        const auto add = [&](const std::string& name, const char* type) {
+            const std::string found =
+                database_.query("SELECT name FROM pragma_table_info('" + tables_.dead_letters +
+                                "') WHERE lower(name) = '" + name + "'");
+            if (found.empty())
+                statements_.run("ALTER TABLE " + tables_.dead_letters + " ADD " + name + ' ' + type,
+                                {});
+        };
+        add("record_key", "BLOB");
+        add("record_time", "TEXT");
+        add("record_headers", "TEXT");
     }
 
     // A transaction, which is undone unless it is committed.

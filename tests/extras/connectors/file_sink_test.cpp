@@ -317,6 +317,24 @@ TEST_CASE("a folder is a live sink, also for two rivals") {
     extras_test::expect_none(suite.run_rivals(joinery_test::share_of(100'000U), 250));
 }
 
+TEST_CASE("a dead letter's key, time and headers are stored in a file of their own") {
+    const scratch place;
+    extras::file_sink sink(place.path());
+    auto step = live_step(1);
+    step.dead_letters = {{.offset = 1},
+                         {.offset = 2, .key = ""},
+                         {.offset = 3,
+                          .headers = {{"trace", "42"}},
+                          .timestamp = stream::timestamp(std::chrono::hours(25))}};
+    for (auto& each : step.dead_letters) each.place = "rides/0";
+    sink.commit(step, [](auto&) {});
+    CHECK(std::ranges::count(read_file(place.path() / "0/joinery_dead_letters.csv"), '\n') == 3);
+    CHECK(read_file(place.path() / "0/joinery_dead_letter_details.csv") ==
+          "0,2,rides/0,\\x,,[]\n"
+          R"(0,3,rides/0,,1970-01-02T01:00:00.000Z,"[[""trace"", ""3432""]]")"
+          "\n");
+}
+
 TEST_CASE("values become a line of CSV, and a table a file in the slot's folder") {
     const scratch place;
     extras::file_sink sink(place.path());

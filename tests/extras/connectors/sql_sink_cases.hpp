@@ -71,9 +71,8 @@ void check_text_stays_text(Database& database) {
                        "FROM joinery_dead_letters") == "late|0|7|a" + mark + "FF|'|1\n");
 }
 
-/// `types` are those of the columns for the key and the time.
 template <class Database>
-void check_letter_details(Database& database, const std::array<std::string, 2>& types) {
+void check_letter_details(Database& database) {
     auto sink = database.open();
     int steps = 0;
     const auto store_letters = [&] {
@@ -87,22 +86,29 @@ void check_letter_details(Database& database, const std::array<std::string, 2>& 
         sink.execute("DELETE FROM joinery_dead_letters");
         sink.commit(step, [](auto&) {});
         CHECK(database.ask("SELECT count(*) FROM joinery_dead_letters") == "3\n");
+        const auto offsets_where = [&](const std::string& condition) {
+            return database.ask("SELECT record_offset FROM joinery_dead_letters WHERE " +
+                                condition);
+        };
+        CHECK(offsets_where("record_key IS NULL AND record_headers IS NULL") == "1\n");
+        CHECK(offsets_where(
+                  "length(record_key) = 0 AND record_time IS NULL AND record_headers = '[]'") ==
+              "2\n");
+        CHECK(
+            offsets_where("length(record_key) = 2 AND record_time = '1970-01-02T01:00:00.000Z' AND "
+                          R"(record_headers = '[["a\"", "FF"], ["b", ""]]')") == "3\n");
     };
     sink.commit(live_step(++steps), [](auto&) {});
-    for (const std::string& column : {"record_key " + types[0], "record_time " + types[1],
-                                      std::string("record_headers text")}) {
-        store_letters();
-        sink.execute("ALTER TABLE joinery_dead_letters ADD COLUMN " + column);
-    }
+    CHECK(database.ask(
+              "SELECT record_key, record_time, record_headers FROM joinery_dead_letters") == "");
     store_letters();
-    const auto offsets_where = [&](const std::string& condition) {
-        return database.ask("SELECT record_offset FROM joinery_dead_letters WHERE " + condition);
-    };
-    CHECK(offsets_where("record_key IS NULL AND record_headers IS NULL") == "1\n");
-    CHECK(offsets_where(
-              "length(record_key) = 0 AND record_time IS NULL AND record_headers = '[]'") == "2\n");
-    CHECK(offsets_where("length(record_key) = 2 AND record_time = '1970-01-02T01:00:00.000Z' AND "
-                        R"(record_headers = '[["a\"", "FF"], ["b", ""]]')") == "3\n");
+    // The table of an older release has none of the columns, or those that its user has added.
+    for (const auto& lacking : std::vector<std::vector<std::string>>{
+             {"record_key", "record_time", "record_headers"}, {"record_time"}}) {
+        for (const std::string& column : lacking)
+            sink.execute("ALTER TABLE joinery_dead_letters DROP COLUMN " + column);
+        store_letters();
+    }
 }
 
 /// `said` has a part of the message for a missing table, too few values and a duplicate.

@@ -193,10 +193,44 @@ TEST_CASE("text stays text, whatever its bytes") {
     CHECK_THROWS_WITH(postgres_sink(its.where + " dbname=latin"), doctest::Contains("LATIN1"));
 }
 
-TEST_CASE("a dead letter's key, time and headers are stored once the table has their columns") {
+TEST_CASE(
+    "a dead letter's key, time and headers are stored, also in a table without their columns") {
     if (!extras_test::has_postgres()) return;
     database its;
-    extras_test::check_letter_details(its, {"bytea", "timestamptz"});
+    extras_test::check_letter_details(its);
+}
+
+TEST_CASE("a table of dead letters gets its missing columns only when its owner needs them") {
+    if (!extras_test::has_postgres()) return;
+    const database its;
+    its.open();
+    its.ask(
+        "ALTER TABLE joinery_dead_letters DROP record_key, DROP record_time, DROP record_headers");
+    const auto with_key = [](int number) {
+        auto step = live_step(number);
+        step.dead_letters = {{.key = "anna"}};
+        return step;
+    };
+    const auto no_rows = [](transaction&) {};
+    its.ask("CREATE ROLE guest LOGIN; GRANT USAGE ON SCHEMA " + its.schema +
+            " TO guest; GRANT SELECT, INSERT, UPDATE ON joinery_steps TO guest; "
+            "GRANT INSERT ON joinery_dead_letters TO guest");
+    postgres_sink guest(its.where + " user=guest");
+    CHECK(guest.commit(with_key(1), no_rows) == live_key(1));
+
+    // A backup reads the table, which holds up neither the start nor a step without details.
+    extras::detail::postgres_connection backup(PQconnectdb(its.where.c_str()));
+    PQclear(PQexec(backup.get(), "BEGIN; SELECT FROM joinery_dead_letters"));
+    postgres_sink owner(its.where, {.timeout = 2s});
+    auto plain = live_step(2);
+    plain.dead_letters = {{.offset = 1}};
+    CHECK(owner.commit(plain, no_rows) == live_key(2));
+    CHECK_THROWS_AS(owner.commit(with_key(3), no_rows), stream::store_failure);
+    backup.reset();
+    retry([&] { owner.commit(with_key(3), no_rows); });
+
+    CHECK(guest.commit(with_key(4), no_rows) == live_key(4));
+    CHECK(its.ask("SELECT count(*), count(record_key) FROM joinery_dead_letters") == "4|2\n");
 }
 
 TEST_CASE("a mistake ends the run with the server's message") {

@@ -185,9 +185,10 @@ TEST_CASE("text stays text, whatever its bytes") {
     extras_test::check_text_stays_text(its);
 }
 
-TEST_CASE("a dead letter's key, time and headers are stored once the table has their columns") {
+TEST_CASE(
+    "a dead letter's key, time and headers are stored, also in a table without their columns") {
     empty_database its;
-    extras_test::check_letter_details(its, {"BLOB", "TEXT"});
+    extras_test::check_letter_details(its);
 }
 
 TEST_CASE("a mistake ends the run with SQLite's message") {

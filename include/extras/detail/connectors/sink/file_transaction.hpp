@@ -5,6 +5,7 @@
 #include "../../../../stream/dead_letter.hpp"
 #include "../../../sink_error.hpp"
 #include "../../system/text.hpp"
+#include "letter_details.hpp"
 #include "value.hpp"
 
 #include <algorithm>
@@ -76,9 +77,14 @@ public:
     const std::map<std::string, std::string>& fill(Rows& rows,
                                                    std::span<const stream::dead_letter> letters) {
         rows(*this);
-        for (const stream::dead_letter& each : letters)
+        for (const stream::dead_letter& each : letters) {
             insert("joinery_dead_letters", name_of(each.reason), each.partition, each.offset,
                    each.place, each.detail, each.bytes);
+            // Not as further columns: the file may have older lines, which lack them.
+            if (stream::detail::has_details(each))
+                insert("joinery_dead_letter_details", each.partition, each.offset, each.place,
+                       key_as_bytes(each), each.timestamp, headers_as_json(each));
+        }
         return added_;
     }
 

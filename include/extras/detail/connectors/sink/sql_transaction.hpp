@@ -1,16 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../../../containers/hex.hpp"
 #include "../../../../stream/dead_letter.hpp"
 #include "../../../sink_error.hpp"
-#include "../../system/json_text.hpp"
+#include "letter_details.hpp"
 #include "value.hpp"
 
 #include <algorithm>
 #include <cstddef>
 #include <exception>
-#include <optional>
 #include <span>
 #include <stdexcept>
 #include <string>
@@ -71,18 +69,6 @@ inline void check_statement(std::string_view sql) {
             throw sink_error("a sink controls its transactions, and does not run " + word);
 }
 
-/// The sink never creates these columns of its dead letters, and fills them if the table has all.
-inline constexpr std::string_view letter_detail_columns =
-    "'record_key', 'record_time', 'record_headers'";
-
-/// A JSON array with a pair for each header: its name, and its value in hex digits.
-inline std::string headers_as_json(const stream::dead_letter& letter) {
-    return json_array(letter.headers, [](const auto& header) {
-        return '[' + json_string(header.first) + ", \"" +
-               containers::to_hex(header.second, containers::upper_hex_digits) + "\"]";
-    });
-}
-
 /// The transaction that gets the rows of a step. `Statements` has run(sql, values), and may have
 /// check_columns(quoted table, count).
 ///
@@ -106,15 +92,15 @@ public:
         run(sql, values_of(values...));
     }
 
-    /// Calls rows(*this) and adds the dead letters. has_detail_columns() tells whether their table
-    /// has all `letter_detail_columns`.
-    template <class Rows, class Query>
+    /// Calls rows(*this) and adds the dead letters. If one has details, provide_detail_columns()
+    /// adds the columns that an older table lacks, and returns whether it has them now.
+    template <class Rows, class Provide>
     void fill(Rows& rows, const sink_tables& tables, std::span<const stream::dead_letter> letters,
-              Query has_detail_columns) {
+              Provide provide_detail_columns) {
         rows(*this);
         if (failure_) std::rethrow_exception(failure_);
         const bool keeps_details =
-            std::ranges::any_of(letters, stream::detail::has_details) && has_detail_columns();
+            std::ranges::any_of(letters, stream::detail::has_details) && provide_detail_columns();
         for (const stream::dead_letter& each : letters) {
             if (keeps_details && stream::detail::has_details(each))
                 insert_with_details(tables.dead_letters, each);
@@ -132,14 +118,12 @@ private:
                 letter.detail, std::as_bytes(std::span(letter.bytes)));
     }
     void insert_with_details(const std::string& table, const stream::dead_letter& letter) {
-        std::optional<std::span<const std::byte>> key;
-        if (letter.key) key = std::as_bytes(std::span(*letter.key));
         execute("INSERT INTO " + table +
                     " (reason, partition, record_offset, place, detail, record, record_key, "
                     "record_time, record_headers) VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9)",
                 name_of(letter.reason), letter.partition, letter.offset, letter.place,
-                letter.detail, std::as_bytes(std::span(letter.bytes)), key, letter.timestamp,
-                headers_as_json(letter));
+                letter.detail, std::as_bytes(std::span(letter.bytes)), key_as_bytes(letter),
+                letter.timestamp, headers_as_json(letter));
     }
     template <class F>
     void attempt(F f) {
