@@ -30,8 +30,10 @@ namespace joinery::extras {
 /// the file is damaged, or was deleted, moved or replaced.
 class sqlite : public storage::key_value {
 public:
-    /// Opens the file, or makes it. Throws store_error, or std::runtime_error if a retry may help.
-    explicit sqlite(const std::string& file) try : database_(file, schema, SQLITE_OPEN_NOMUTEX) {
+    /// Opens the file, or makes it with mode 600. Throws store_error, or std::runtime_error if a
+    /// retry may help.
+    explicit sqlite(const std::string& file) try
+        : database_(file, schema, SQLITE_OPEN_NOMUTEX, detail::sqlite_mode::owner_only) {
     } catch (const detail::sqlite_error& failed) {
         throw_if_lasting(failed);
     }

@@ -19,6 +19,7 @@
 #include <optional>
 #include <sqlite3.h>
 #include <string>
+#include <sys/stat.h>
 #include <thread>
 #include <unistd.h>
 #include <vector>
@@ -221,6 +222,34 @@ TEST_CASE("sqlite: the rows are as the wire format says") {
     CHECK(
         other.ask("SELECT round((expires / 1000 - strftime('%s')) / 600.0) FROM joinery_values") ==
         "6.0");
+}
+
+TEST_CASE("sqlite: a new store and its log are private, and an existing file keeps its mode") {
+    namespace fs = std::filesystem;
+    const extras_test::scratch folder;
+    const std::string in = folder.path().string() + '/';
+    const auto check = [&](const std::string& name, const std::string& file, int mode) {
+        CAPTURE(name);
+        extras::sqlite db(name);
+        REQUIRE(db.put("key", "secret").ok());
+        for (const char* ending : {"", "-wal", "-shm"})
+            CHECK(fs::status(in + file + ending).permissions() == fs::perms(mode));
+    };
+    const mode_t before = ::umask(022);
+    check(in + "plain%41?.db", "plain%41?.db", 0600);
+    check("file:" + in + "a%20b.db?cache=private#end", "a b.db", 0600);
+    check("file://localhost" + in + "host.db?mode=rwc", "host.db", 0600);
+    fs::create_symlink(in + "target.db", in + "link.db");
+    check(in + "link.db", "target.db", 0600);
+    std::ofstream(in + "shared.db").close();
+    check(in + "shared.db", "shared.db", 0644);
+    ::umask(before);
+
+    for (const char* mode : {"ro", "rw", "memory"})
+        CHECK_THROWS(extras::sqlite("file:" + in + "missing.db?mode=" + mode));
+    CHECK_FALSE(fs::exists(in + "missing.db"));
+    for (const char* name : {":memory:", "file::memory:"}) CHECK_THROWS(extras::sqlite{name});
+    CHECK_FALSE(fs::exists(":memory:"));
 }
 
 TEST_CASE("sqlite: a file that was moved, is damaged or cannot be opened is an error") {

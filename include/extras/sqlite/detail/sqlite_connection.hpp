@@ -22,8 +22,9 @@ public:
     using clock = std::chrono::steady_clock;
 
     /// Opens the file, or makes it. Throws std::invalid_argument for a database in memory.
-    sqlite_connection(const std::string& file, const char* schema, int flags = 0)
-        : sqlite_file(file, flags) {
+    sqlite_connection(const std::string& file, const char* schema, int flags = 0,
+                      sqlite_mode mode = sqlite_mode::by_umask)
+        : sqlite_file(file, flags, mode) {
         const char* const path = ::sqlite3_db_filename(get(), "main");
         if (path == nullptr || *path == 0)
             throw std::invalid_argument("SQLite needs a file here that other processes can open");

@@ -23,8 +23,9 @@ public:
     };
 
     /// Opens the file, or creates it.
-    explicit sqlite_file(const std::string& file, int flags = 0)
-        : database_(open_sqlite(file, SQLITE_OPEN_CREATE | SQLITE_OPEN_URI | flags)) {
+    explicit sqlite_file(const std::string& file, int flags = 0,
+                         sqlite_mode mode = sqlite_mode::by_umask)
+        : database_(open_sqlite(file, SQLITE_OPEN_CREATE | SQLITE_OPEN_URI | flags, mode)) {
         if (::sqlite3_errcode(get()) != SQLITE_OK) fail("open " + file);
     }
 
