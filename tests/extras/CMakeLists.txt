@@ -164,6 +164,7 @@ joinery_extra(stores sqlite sqlite)
 joinery_extra(stores sqlite_lock_store sqlite)
 joinery_extra(stores store_operations curl postgres sodium sqlite THREADS
   PAGE docs/extras/monitor.md)
+joinery_extra(stores tracer curl THREADS)
 joinery_extra(stores work_queue postgres redis)
 joinery_extra(stores zstd_compressor zstd)
 

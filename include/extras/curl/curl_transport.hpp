@@ -9,6 +9,7 @@
 #include <curl/curl.h>
 
 #include <array>
+#include <chrono>
 #include <cstddef>
 #include <memory>
 #include <new>
@@ -73,6 +74,12 @@ public:
         if (result_ == CURLE_OK) return {};
         if (result_ == CURLE_SEND_FAIL_REWIND) return "the connection was closed early";
         return message_[0] != '\0' ? message_.data() : ::curl_easy_strerror(result_);
+    }
+    /// What the last answer's Retry-After asks for; 0 if it has none.
+    std::chrono::seconds retry_after() const {
+        curl_off_t seconds = 0;
+        ::curl_easy_getinfo(easy_.get(), CURLINFO_RETRY_AFTER, &seconds);
+        return std::chrono::seconds(seconds);
     }
     bool is_receiving() const override { return is_running_; }
     /// libcurl keeps the connection only if its answer was whole.

@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../containers/backoff.hpp"
 #include "../../containers/hex.hpp"
 #include "../detail/stores/calls.hpp"
 #include "../detail/stores/new_version.hpp"
+#include "../detail/system/http_parser.hpp"
 #include "../detail/system/json_text.hpp"
+#include "../detail/system/json_tree.hpp"
 #include "../detail/system/task_thread.hpp"
 #include "../detail/system/text.hpp"
 #include "../detail/system/transfer_deadline.hpp"
@@ -12,7 +15,10 @@
 #include "../trace_scope.hpp"
 #include "curl_transport.hpp"
 
+#include <algorithm>
+#include <array>
 #include <cstdlib>
+#include <iterator>
 
 namespace joinery::extras {
 
@@ -31,7 +37,7 @@ struct tracer_options {
 };
 struct tracer_statistics {
     std::uint64_t exported = 0;
-    std::uint64_t dropped = 0; ///< spans that found the queue full, or whose request failed
+    std::uint64_t dropped = 0; ///< spans that found the queue full, or were refused for good
     std::string error = {};    ///< of the last request
 };
 
@@ -83,7 +89,16 @@ private:
         std::string system, name;
         std::optional<trace_parent> parent = {};
         store_call call = {};
+        std::string id = {}, trace_id = {}; ///< drawn for the first attempt, and kept for a retry
     };
+    /// What has become of a batch.
+    struct export_result {
+        std::size_t exported = 0;
+        std::string error = {};
+        bool may_retry = false;
+        std::chrono::seconds retry_after = {};
+    };
+    static constexpr std::chrono::seconds max_backoff{30}, max_retry_after{300};
 
     static std::string variable(const char* name) {
         const char* const value = std::getenv(name);
@@ -91,20 +106,42 @@ private:
     }
     bool is_due() const { return queue_.size() > options_.max_queue / 2; }
     void run() {
+        using std::chrono::milliseconds;
+        containers::backoff<milliseconds> delays(
+            std::min<milliseconds>(options_.interval, std::chrono::seconds(1)), max_backoff);
         auto lock = thread_.lock();
         while (!thread_.is_stopping() || !queue_.empty()) {
             thread_.wait_for(lock, options_.interval, [&] { return is_due(); });
-            const std::vector<span> batch = std::exchange(queue_, {});
+            std::vector<span> batch = std::exchange(queue_, {});
             if (batch.empty()) continue;
             lock.unlock();
-            std::string error = send(batch);
+            export_result result = send(batch);
             lock.lock();
-            (error.empty() ? statistics_.exported : statistics_.dropped) += batch.size();
-            statistics_.error = std::move(error);
+            statistics_.error = std::move(result.error);
+            if (result.may_retry && !thread_.is_stopping()) {
+                requeue(std::move(batch));
+                thread_.sleep_for(lock, std::max<milliseconds>(delays.next(), result.retry_after));
+                continue;
+            }
+            delays.reset();
+            statistics_.exported += result.exported;
+            statistics_.dropped += batch.size() - result.exported;
         }
     }
-    /// Why the collector has not taken them; empty if it has.
-    std::string send(const std::vector<span>& batch) try {
+    /// Puts a batch before the newer spans, and drops those that no longer fit.
+    void requeue(std::vector<span> batch) {
+        const std::size_t fitting = (std::min)(queue_.size(), options_.max_queue - batch.size());
+        statistics_.dropped += queue_.size() - fitting;
+        queue_.resize(fitting);
+        std::ranges::move(queue_, std::back_inserter(batch));
+        queue_ = std::move(batch);
+    }
+    export_result send(std::vector<span>& batch) try {
+        for (span& each : batch) {
+            if (!each.id.empty()) continue;
+            each.trace_id = each.parent ? each.parent->trace_id : new_id() + new_id();
+            each.id = new_id();
+        }
         std::string body = R"({"resourceSpans":[{"resource":{"attributes":[)" +
                            attribute("service.name", options_.service) +
                            R"(]},"scopeSpans":[{"scope":{"name":"joinery"},"spans":[)";
@@ -117,10 +154,30 @@ private:
                 return end.at();
             });
         if (answer.status != 0) answer = collector_->with_body(answer, end.at());
-        if (answer.status == 0) return answer.error;
-        return answer.status / 100 == 2 ? "" : "HTTP status " + std::to_string(answer.status);
+        if (answer.status / 100 == 2) return accepted(answer.body, batch.size());
+        if (answer.status == 0) {
+            // A batch that takes too long to send would do so again, and hold up all later spans.
+            const bool is_too_slow = answer.is_sent && end.has_passed();
+            return {.error = answer.error, .may_retry = !answer.is_permanent && !is_too_slow};
+        }
+        constexpr std::array retryable{429, 502, 503, 504}; // as OTLP lists them
+        return {.error = "HTTP status " + std::to_string(answer.status),
+                .may_retry = std::ranges::contains(retryable, answer.status),
+                .retry_after = std::clamp(collector_->retry_after(), {}, max_retry_after)};
     } catch (const std::exception& failed) {
-        return failed.what();
+        return {.error = failed.what()};
+    }
+    /// A collector that takes a batch may still reject some of its spans.
+    static export_result accepted(const std::string& body, std::size_t sent) {
+        const detail::json_tree answer = detail::parse_json(body);
+        const auto count = detail::whole_number(answer.get("partialSuccess.rejectedSpans", ""));
+        const auto rejected =
+            static_cast<std::size_t>(std::min<std::uint64_t>(count.value_or(0), sent));
+        if (rejected == 0) return {.exported = sent};
+        std::string error = "the collector has rejected " + std::to_string(rejected) + " spans";
+        if (const std::string why = answer.get("partialSuccess.errorMessage", ""); !why.empty())
+            error += ": " + detail::printable(why.substr(0, 200));
+        return {.exported = sent - rejected, .error = std::move(error)};
     }
 
     static std::string new_id() { return containers::to_hex(detail::new_version().token); }
@@ -138,8 +195,7 @@ private:
         std::string text =
             R"({"kind":3)" + // a client
             field("name", std::string(call.operation) + " " + its.name) +
-            field("traceId", its.parent ? its.parent->trace_id : new_id() + new_id()) +
-            field("spanId", new_id()) +
+            field("traceId", its.trace_id) + field("spanId", its.id) +
             field("parentSpanId", its.parent ? its.parent->span_id : "") +
             field("startTimeUnixNano", std::to_string(start.count())) +
             field("endTimeUnixNano", std::to_string((start + call.duration).count()));

@@ -171,7 +171,7 @@ private:
                 line_ += each;
                 continue;
             }
-            const json message = detail::etcd::parse(line_);
+            const json message = detail::parse_json(line_);
             const json& result = detail::etcd::child(message, "result");
             if (result.empty() || detail::etcd::text(result, "canceled") == "true") {
                 stream_.reset();

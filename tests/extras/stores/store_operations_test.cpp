@@ -360,7 +360,7 @@ TEST_CASE("a collector that hangs or refuses slows no call, and its spans are co
     std::atomic<bool> hangs = true;
     const scripted_http collector([&](const std::string&) {
         eventually([&] { return !hangs; });
-        return scripted_http::reply(503, "");
+        return scripted_http::reply(500, "");
     });
     memory_store memory;
     const auto calls = [&](extras::tracer& tracer, int times) {
@@ -382,7 +382,7 @@ TEST_CASE("a collector that hangs or refuses slows no call, and its spans are co
         CHECK(steady_clock::now() - began < 60s);
         hangs = false;
         CHECK(eventually([&] { return tracer.statistics().dropped == 1001; }));
-        CHECK(tracer.statistics().error == "HTTP status 503");
+        CHECK(tracer.statistics().error == "HTTP status 500");
         CHECK(tracer.statistics().exported == 0);
     }
     for (const char* name : {"OTEL_EXPORTER_OTLP_ENDPOINT", "OTEL_EXPORTER_OTLP_TRACES_ENDPOINT"})

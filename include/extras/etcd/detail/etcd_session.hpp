@@ -140,7 +140,7 @@ private:
     }
     /// Also turns to the next member if this one has failed.
     reply interpret(const http_answer& got) {
-        reply made{false, got.is_sent, 0, parse(got.body)};
+        reply made{false, got.is_sent, 0, parse_json(got.body)};
         made.is_ok = got.status == 200 && number(made.body, "header.revision") != 0;
         if (!made.is_ok) {
             if (got.status != 200) made.code = number(made.body, "code");
