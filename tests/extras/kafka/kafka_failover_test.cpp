@@ -8,12 +8,15 @@
 #include "../support/whole_files.hpp"
 #include "kafka_producer.hpp"
 #include "kafka_shared.hpp"
+#include "kafka_steps.hpp"
 #include "kafka_three_brokers.hpp"
 
+#include <extras/kafka/kafka_sink.hpp>
 #include <extras/kafka/kafka_source.hpp>
 
 #include <chrono>
 #include <cstdint>
+#include <stdexcept>
 #include <string>
 #include <thread>
 
@@ -112,6 +115,48 @@ TEST_CASE("three brokers: a complete topic does not end at a new leader's old hi
     auto source = open("closed", true, 20s, cluster.address());
     cluster.revive();
     CHECK(reading(source, 4, 180s) == "0 1 2 end");
+}
+
+// Kafka 4.3.0 to 4.3.2 and 4.4.0 fail this (KAFKA-20734).
+TEST_CASE("three brokers: a commit reaches a partition that had no leader, and outlives an abort") {
+    if (!extras_test::has_kafka()) return;
+    using namespace kafka_broker_test::kafka_steps;
+    auto& cluster = whole_cluster();
+    auto producer = producer_of(cluster);
+    producer.make("orphan", {{"min.insync.replicas", "1"}}, 1, {2});
+    await_everywhere("orphan");
+    extras::kafka_sink sink(cluster.address(), "orphan", {.timeout = 180s, .backoff = 50ms});
+    REQUIRE(commits(sink, step("", "1"), no_rows));
+    REQUIRE(in_time([&] { return producer.state_of("orphan").is_all_in_sync; }));
+
+    extras::detail::kafka_topics log(cluster.address(), {{"log_level", "0"}}, {}, 180s);
+    const auto send_and_await = [&](extras::kafka_transaction& out, const std::string& value) {
+        const std::int64_t end = log.ask_high_watermark("orphan", 0);
+        out.send("orphan", "key", value);
+        REQUIRE(in_time([&] { return log.ask_high_watermark("orphan", 0) > end; }));
+        std::this_thread::sleep_for(1s); // for the acknowledgement
+    };
+    sink.commit(step("1", "2"), [&](extras::kafka_transaction& out) {
+        send_and_await(out, "first");
+        cluster.kill(2);
+        REQUIRE(in_time([&] { return producer.state_of("orphan").is_leaderless; }));
+    });
+    REQUIRE(sink.read_key(p0) == key("2")); // the coordinator has sent what markers it can
+    cluster.revive();
+
+    const auto fails = [&](extras::kafka_transaction& out) {
+        send_and_await(out, "aborted");
+        throw std::runtime_error("no row");
+    };
+    CHECK_THROWS_WITH(sink.commit(step("2", "3"), fails), "no row");
+    REQUIRE(commits(sink, step("2", "3"), row("orphan", "second")));
+    auto output = open("orphan", true, 20s, cluster.address());
+    std::string rows;
+    CHECK(in_time([&] {
+        while (const auto each = output.poll(0)) rows += std::string(each->bytes) + ' ';
+        return output.ended(0);
+    }));
+    CHECK(rows == "first second ");
 }
 
 TEST_CASE("three brokers: a live job writes each row once and in order, while it is killed and "

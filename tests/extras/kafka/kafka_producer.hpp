@@ -81,6 +81,7 @@ public:
         std::int32_t leader = -1;
         int in_sync = 0;
         bool is_all_in_sync = false; ///< every replica of every topic
+        bool is_leaderless = false;  ///< as the broker has said
     };
     // Of the first partition, by one request. The defaults if that fails.
     state state_of(const std::string& topic) const {
@@ -91,6 +92,7 @@ public:
         for (int i = 0; i < said->topic_cnt; ++i)
             if (const auto& each = said->topics[i]; each.topic == topic && each.partition_cnt > 0)
                 found = {false, each.partitions[0].leader, each.partitions[0].isr_cnt};
+        found.is_leaderless = !found.is_gone && found.leader < 0;
         found.is_all_in_sync = true;
         for (int i = 0; i < said->topic_cnt; ++i)
             for (int p = 0; p < said->topics[i].partition_cnt; ++p)
