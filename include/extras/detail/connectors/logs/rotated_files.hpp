@@ -140,22 +140,26 @@ private:
         for (const auto& [series, has_file] : is_left)
             if (!has_file && !has_searched_) follow_all(series, opener.rules(), warnings);
     }
-    // Files may begin alike, so the newest one counts that has the text. A copy that copytruncate
-    // has made may have only its start.
+    // Files may begin alike, so the newest one counts that has the text. The copy that copytruncate
+    // has made of a current file may have only its start.
     bool find(const known_log& log, const files& read, const log_opener& opener) {
         for (const auto& [key, copy] : read)
             if (compare(opener, copy, log) == likeness::all) return true;
         const log_copy* best = nullptr;
-        likeness most = likeness::start;
+        likeness most = log.is_closed ? likeness::all : likeness::start;
         for (const auto& [key, copy] : older_) {
             const likeness alike = compare(opener, copy, log);
-            if (alike < most || (alike == most && best != nullptr && is_before(copy, *best)))
-                continue;
+            if (alike < most) continue;
+            if (alike == most && best != nullptr && !is_better(copy, *best)) continue;
             best = &copy;
             most = alike;
         }
         if (best != nullptr) found_.insert(best->key);
         return best != nullptr;
+    }
+    // gzip may still be writing the file that lies beside its original.
+    static bool is_better(const log_copy& file, const log_copy& than) {
+        return is_before(than, file) || (than.gzip && !is_before(file, than));
     }
     // All files that were read of a log are gone. Rotation deletes the oldest first, so those that
     // are left came later. But releases before 1.0 have read rotated files and kept no bookmark.
