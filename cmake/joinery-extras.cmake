@@ -49,6 +49,13 @@ endfunction()
 set(joinery_adapters
   asio cctz curl etcd kafka nats postgres redis rocksdb s3 simdjson sodium sqlite zlib zstd)
 
+# iconv is a part of the C library, except on macOS.
+if(NOT TARGET joinery::iconv)
+  add_library(joinery::iconv INTERFACE IMPORTED ${joinery_scope})
+  set_property(TARGET joinery::iconv PROPERTY INTERFACE_LINK_LIBRARIES
+    $<$<PLATFORM_ID:Darwin>:iconv>)
+endif()
+
 joinery_find(joinery::asio HEADER asio.hpp DEBIAN libasio-dev
   KNOWN_AS asio::asio LINK joinery::extras)
 set_property(TARGET joinery::asio PROPERTY INTERFACE_COMPILE_DEFINITIONS ASIO_STANDALONE)
@@ -83,7 +90,7 @@ joinery_find(joinery::sodium HEADER sodium.h LIBRARY sodium DEBIAN libsodium-dev
 joinery_find(joinery::sqlite HEADER sqlite3.h LIBRARY sqlite3 DEBIAN libsqlite3-dev
   KNOWN_AS SQLite3::SQLite3 SQLite::SQLite3 LINK joinery::extras)
 joinery_find(joinery::zlib HEADER zlib.h LIBRARY z DEBIAN zlib1g-dev
-  KNOWN_AS ZLIB::ZLIB LINK joinery::extras)
+  KNOWN_AS ZLIB::ZLIB LINK joinery::extras joinery::iconv)
 joinery_find(joinery::zstd HEADER zstd.h LIBRARY zstd DEBIAN libzstd-dev
   KNOWN_AS zstd::libzstd zstd::libzstd_shared zstd::libzstd_static LINK joinery::extras)
 

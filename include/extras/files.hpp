@@ -32,6 +32,8 @@ struct files_options {
     /// folder, a symbolic link out of the folder, an archive. Otherwise the constructor throws.
     /// `files` then reads an archive as it is.
     bool skips_unreadable = false;
+    /// For `text_files`: that of all files, by a name that `iconv -l` lists.
+    std::string_view encoding = "UTF-8";
 };
 
 /// A file, or all files below a folder, as the input of a job. Each line is a record, without its
@@ -55,6 +57,9 @@ public:
     /// Throws a source_failure if the input or a part of it cannot be read: see skips_unreadable.
     explicit files(const std::filesystem::path& input, const files_options& options = {})
         : list_(input, options.partitions, options.skips_unreadable) {
+        if (options.encoding != files_options().encoding)
+            throw std::invalid_argument("extras::files converts nothing: for the option .encoding, "
+                                        "use extras::text_files");
         for (std::uint32_t p = 0; p < options.partitions; ++p) {
             std::vector<detail::partition_files::part> parts;
             for (const auto& each : list_.of(p)) {

@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <string_view>
 
 namespace joinery::extras {
 
@@ -48,6 +49,8 @@ struct logs_options {
     /// With `complete`: leave out, with a warning, an archive other than gzip and a symbolic link
     /// to a file that the pattern lacks. Otherwise a poll throws.
     bool skips_unreadable = false;
+    /// Of all files, by a name that `iconv -l` lists. A line that does not decode is a bad record.
+    std::string_view encoding = "UTF-8";
 };
 
 } // namespace joinery::extras

@@ -31,7 +31,7 @@ struct resume_point {
     std::uint64_t offset = 0;         ///< of the next record; offsets number the records
     std::span<const bookmark> read;   ///< how far each file was read; others are unread
     std::span<const bookmark> replay; ///< what comes first, in this order: each file up to there
-    job_rules rules = job_rules::v0_6;
+    job_rules rules = job_rules::v1_0;
     /// What the job's partitions have read, as far as it is known. It shows a source that a file
     /// has moved to another partition.
     const bookmarks_by_partition* job = nullptr;

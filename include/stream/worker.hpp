@@ -91,7 +91,8 @@ public:
     /// Throws std::invalid_argument if the options or the windows of a live job are wrong.
     explicit worker(const gossip::identity& who, const worker_options& options = {}, Job what = {})
         : core_(detail::worker_core::make(who, options, version_of(what),
-                                          detail::job_name::of<totals>())) {
+                                          detail::job_name::of<totals>())),
+          rules_(options.rules) {
         if constexpr (job<Job>) {
             if (options.emit_every == gossip::duration(0)) {
                 finite_.emplace(std::move(what));
@@ -119,6 +120,11 @@ public:
     }
     /// How many partitions the input has, unless the options say it. To be called before tick.
     void expect_partitions(std::uint32_t count) { finite_core(*this).expect_partitions(count); }
+    /// By which the source is to read: those of the options, since such a job stores none.
+    job_rules input_rules() const {
+        finite(*this);
+        return rules_;
+    }
 
     /// A partition that is ready to be counted, and where its source is to begin.
     using start = detail::partition_start;
@@ -326,6 +332,7 @@ private:
     std::optional<finite_job> finite_; ///< one of these two
     std::optional<live_job> live_;
     detail::copyable_core<live_job> core_;
+    job_rules rules_;
 };
 
 } // namespace joinery::stream

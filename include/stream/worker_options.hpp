@@ -44,8 +44,9 @@ struct worker_options {
     stream::compressor compressor = {}; ///< for checkpoints and panes on the network; none: raw
     /// See extras::job_archive. Each worker calls it once, so that it gets only its own answers.
     std::function<std::shared_ptr<archive_queue>()> archive = {};
-    /// With which a new live job begins. A worker can join only if its release knows them.
-    job_rules rules = job_rules::v0_6;
+    /// With which a new live job begins. A worker can join only if its release knows them. A finite
+    /// job stores none, so its source always reads by these.
+    job_rules rules = job_rules::v1_0;
     /// The size of a checkpoint at which a partition of unordered input looks ahead for windows
     /// that are complete. If disorder keeps them open, the job ends. Without a value it looks ahead
     /// at 256 MiB, and then takes the memory that it needs.

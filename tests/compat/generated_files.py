@@ -11,9 +11,14 @@ NGINX_FIRST = "a request time before a number with a unit"
 TRAEFIK = "a line of Traefik"
 STRAY_QUOTE = "a number before a stray quote"
 DIRECTIVES = "a blank line or the names among the directives"
+DOUBTFUL_POINT = "a point that need not be the decimal mark"
+UNKNOWN_ESCAPE = "an unknown escape"
 
 # What each value of job_rules may change in a record that the value before it accepts.
-CHANGES = {"v0_6": {NGINX_FIRST, TRAEFIK, STRAY_QUOTE, DIRECTIVES}}
+CHANGES = {
+    "v0_6": {NGINX_FIRST, TRAEFIK, STRAY_QUOTE, DIRECTIVES},
+    "v1_0": {DOUBTFUL_POINT, UNKNOWN_ESCAPE},
+}
 
 CLIENTS = ["203.0.113.7", "::1", "2001:db8:85a3:8d3:1319:8a2e:370:7348", "host.example", "unix:"]
 USERS = ["-", "-", "-", "-", "anna", "a b", "a [b] c", '""']
@@ -122,7 +127,7 @@ def csv(chance):
         '"a ""b"""',
         '"a\nb"',
     ]
-    yield from rows(chance, separator, values)
+    yield from rows(chance, separator, values, None if separator == "," else DOUBTFUL_POINT)
 
 
 def w3c(chance):
@@ -150,7 +155,8 @@ def json_lines(chance):
     while True:
         members = [f'"{name}":{json.dumps(chance.choice(values))}' for name in ("at", "n")]
         members.append('"p":' + chance.choice([*raw, *["7"] * 20]))
-        yield damaged("{" + ",".join(members) + "}", chance), None
+        line = damaged("{" + ",".join(members) + "}", chance)
+        yield line, UNKNOWN_ESCAPE if "\\" in line else None
 
 
 def lines(chance):

@@ -40,7 +40,7 @@ def build(includes, folder):
 
 def rules_in(include):
     header = include / "stream/job_rules.hpp"
-    return re.findall(r"v0_\d+(?=,| \})", header.read_text()) if header.exists() else ["v0_3"]
+    return re.findall(r"v\d+_\d+(?=,| \})", header.read_text()) if header.exists() else ["v0_3"]
 
 
 def has_option(include, kind):

@@ -153,8 +153,7 @@ void run(const std::uint8_t* data, std::size_t size) {
         if (how % 11 >= 7) options.comment = '#';
         if (how % 13 >= 8) options.escape = '\\';
         if (how % 17 == 16) options.directives = false;
-        const auto rules =
-            how % 5 < 3 ? static_cast<stream::job_rules>(how % 5) : stream::job_rules::v0_6;
+        const auto rules = static_cast<stream::job_rules>(how % 5);
         compare<detail::csv_framing>(text, step, options, rules);
     }
     if (reader == 3)

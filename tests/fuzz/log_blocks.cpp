@@ -29,7 +29,7 @@ void run(const std::uint8_t* data, std::size_t size) {
 
     const log_folder folder;
     comparison both(folder, options, framing_of(kind, separator),
-                    static_cast<stream::job_rules>(flags / 16 % 4));
+                    static_cast<stream::job_rules>(flags / 16 % 5));
     const std::size_t first = bytes.size() * share / 255;
     for (const std::string& piece : {bytes.substr(0, first), bytes.substr(first)}) {
         append(folder / "a.log", piece);

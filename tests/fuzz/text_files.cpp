@@ -3,6 +3,7 @@
 #include <extras/zlib/text_files.hpp>
 
 #include "../extras/connectors/saved_text.hpp"
+#include "some_reading.hpp"
 #include "target.hpp"
 
 #include <cstddef>
@@ -25,8 +26,9 @@ using records = std::vector<std::pair<std::uint64_t, std::optional<std::string>>
 
 constexpr std::size_t max_line = 40;
 
-records read(const detail::text_part& file, std::size_t block, std::uint64_t from) {
-    detail::text_lines lines({file}, max_line, block);
+records read(const detail::text_part& file, stream::job_rules rules, std::size_t block,
+             std::uint64_t from) {
+    detail::text_lines lines({file}, max_line, rules, block);
     lines.seek(from);
     records found;
     while (!lines.ended() && found.size() < 1000) {
@@ -47,17 +49,18 @@ records read(const detail::text_part& file, std::size_t block, std::uint64_t fro
     return found;
 }
 
-void compare(const std::string& path, std::size_t block, std::size_t skipped) {
+void compare(const std::string& path, std::size_t block, std::size_t skipped,
+             const detail::text_reading& reading) {
     const detail::readable_file found(path);
     detail::unpacked_file unpacked(path, found.stamp(), &detail::zlib_inflater::make);
-    const detail::file_form form = detail::form_of(unpacked.head());
+    const detail::file_form form = reading.form_of(unpacked.head());
     // Also what is refused: the same bytes may follow a head that is text.
-    const detail::text_part file{path, found.stamp(), form.units, unpacked.is_gzip(), found.size()};
-    records all = read(file, 4096, 0);
+    const detail::text_part file{path, found.stamp(), form, unpacked.is_gzip(), found.size()};
+    records all = read(file, reading.rules, 4096, 0);
     if (all.size() == 1000) return;
     std::erase_if(all, [&](const auto& each) { return each.first < skipped; });
     try {
-        fuzz::require(read(file, block, skipped) == all, "the same records");
+        fuzz::require(read(file, reading.rules, block, skipped) == all, "the same records");
     } catch (const stream::source_failure& thrown) {
         fuzz::require(false, thrown.what());
     }
@@ -65,7 +68,7 @@ void compare(const std::string& path, std::size_t block, std::size_t skipped) {
 
 } // namespace
 
-// Input: a block size; an offset; whether to pack, and what to damage; the file.
+// Input: a block size; an offset; whether to pack; what to damage, and the encoding; the file.
 void run(const std::uint8_t* data, std::size_t size) {
     fuzz::source in(std::as_bytes(std::span(data, size)));
     const std::size_t block = 1 + in.below(64);
@@ -79,7 +82,7 @@ void run(const std::uint8_t* data, std::size_t size) {
         std::filesystem::temp_directory_path() / ("joinery-fuzz-" + std::to_string(::getpid()));
     std::ofstream(path, std::ios::binary) << bytes;
     try {
-        compare(path, block, skipped);
+        compare(path, block, skipped, fuzz::some_reading(damaged));
     } catch (const stream::source_failure& thrown) {
         fuzz::require(std::string_view(thrown.what()).find(path) != std::string::npos, "named");
     }

@@ -96,13 +96,12 @@ inline bool can_be_read(const std::string& path) {
     return file.valid() && ::read(file.get(), &first, 1) >= 0;
 }
 
-// The lines of a file, each with LF as its end; nothing if it is no text.
+// The lines of a file, each with LF as its end; nothing if it is no text in UTF-8.
 inline std::optional<std::string> read_text(const std::string& path) try {
     joinery::extras::text_files lines(path, {.partitions = 1, .max_line = SIZE_MAX});
     std::string text;
     while (const auto line = lines.poll(0)) text.append(line->bytes).push_back('\n');
-    const bool replaced = lines.poll_warning(0).value_or("").ends_with("U+FFFD");
-    if (replaced || text.find('\0') != std::string::npos) return std::nullopt;
+    if (text.contains('\0')) return std::nullopt;
     return text;
 } catch (const joinery::stream::source_failure&) {
     return std::nullopt;

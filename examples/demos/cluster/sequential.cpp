@@ -36,7 +36,6 @@ struct totals {
     std::uint64_t bytes = 0;
     std::uint64_t unreadable_files = 0;
     std::vector<std::string> no_text; // paths of files that count nothing
-    std::vector<std::string> assumed; // paths of files in no Unicode
 };
 
 // All files by name, INDEX/PATH, and where they lie.
@@ -113,8 +112,7 @@ void count_file(totals& sum, const std::string& path, std::uint64_t& time) {
     if (const int reason = read_all(path, bytes)) return note_unreadable(sum, path, reason);
     const auto text = cluster::text_of(std::move(bytes));
     if (!text) return sum.no_text.push_back(path);
-    if (text->assumed) sum.assumed.push_back(path);
-    const file_scan scan(text->utf8);
+    const file_scan scan(*text);
     for (const auto& [word, count] : scan.words) sum.words[word] += count;
     for (const std::uint64_t words : scan.words_of_line) {
         window& in = sum.windows[time++ / window_size * window_size];
@@ -123,7 +121,7 @@ void count_file(totals& sum, const std::string& path, std::uint64_t& time) {
         sum.word_count += words;
     }
     sum.lines += scan.words_of_line.size();
-    sum.bytes += text->utf8.size();
+    sum.bytes += text->size();
 }
 
 bool list_directory(file_list& files, const std::string& name, const std::string& path);
@@ -223,8 +221,7 @@ int main(int argc, char** argv) {
         }
     }
     const totals sum = count_all(files, partitions);
-    name_files("Left out, for not being text", sum.no_text);
-    name_files("Read as Windows-1252, for not being Unicode", sum.assumed);
+    name_files("Left out, for not being UTF-8 text", sum.no_text);
     if (!write_report(sum, argv[1])) {
         std::fprintf(stderr, "cluster_sequential: cannot write %s: %s\n", argv[1],
                      std::strerror(errno));

@@ -58,24 +58,23 @@ says() {
     fi
 }
 
-# A few short notes in several encodings are counted as one text, with kills.
+# A few short notes saved in several ways are counted as one text, with kills.
 notes() {
     local text='Gr\303\274\303\237e aus Z\303\274rich\n'
-    local wide='G\000r\000\374\000\337\000e\000 \000a\000u\000s\000 \000Z\000\374\000r\000i\000c\000h\000'
     mkdir "$work/input"
     printf "$text" >"$work/input/utf-8"
     printf "\357\273\277$text" >"$work/input/marked"
     printf "${text%??}\r\n" >"$work/input/windows"
-    printf "\377\376$wide\r\000\n\000" >"$work/input/utf-16"
-    printf "$wide" >"$work/input/utf-16, not marked"
+    printf '\377\376G\000r\000\n\000' >"$work/input/utf-16"
     printf "$text" | gzip >"$work/input/packed.gz"
     printf 'Gr\374\337e aus Z\374rich' >"$work/input/old"
     printf '\211PNG\r\n\032\n\000\000' >"$work/input/picture"
     "$programs/cluster_demo" "$work/input" 2>&1 | tee "$work/said.txt"
-    says "Left out, for not being text: $work/input/picture\$"
-    says "Read as Windows-1252, for not being Unicode: $work/input/old\$"
-    says ' 7  Zürich$'
-    says ' 7  Grüße$'
+    for name in old picture utf-16; do
+        says "Left out, for not being UTF-8 text: .*$work/input/$name"
+    done
+    says ' 4  Zürich$'
+    says ' 4  Grüße$'
     says 'SIGKILL'
 }
 

@@ -28,14 +28,15 @@ namespace joinery::extras {
 /// Value      each pattern is a partition, whose files are read oldest first. Offsets number the
 ///            records. A line is handed out once it has its line end, or its file is finished.
 /// Cost       an open file takes about 256 KiB and its longest line. A partition has one, and up to
-///            64 more in gzip, UTF-16 or UTF-32. A poll never waits. After a start each file is
+///            64 more in gzip or another encoding. A poll never waits. After a start each file is
 ///            read up to its bookmark once more, to compare it.
 /// Different partitions may be used by different threads at the same time.
 class logs {
 public:
     /// A pattern is a glob as in a shell, or a folder, which stands for all files below it. It need
-    /// not match anything yet. Unless they are `complete`, logs are followed into rotated files that
-    /// a glob does not match. Throws std::invalid_argument if there is none, or one is repeated.
+    /// not match anything yet. Unless they are `complete`, logs are followed into rotated files
+    /// that a glob does not match. Throws std::invalid_argument if there is none, if one is
+    /// repeated, or for an unknown encoding.
     explicit logs(const std::vector<std::string>& patterns, const logs_options& options = {})
         : partitions_(patterns, options, &detail::zlib_inflater::make) {}
     // Without this, two literals would be taken for the iterators of one string.
@@ -50,7 +51,7 @@ public:
     }
 
     std::uint32_t partitions() const { return partitions_.size(); }
-    /// Bookmarks that release 0.3 or 0.4 made lower the rules to those of 0.4.
+    /// Bookmarks that were made under older rules lower the rules to those.
     void resume(std::uint32_t p, const stream::resume_point& point) {
         partitions_.resume(p, point);
     }
@@ -66,7 +67,7 @@ public:
     /// Whether the file has been missing for forget_after, while others were there. If it comes
     /// back after this has said so, it is read again.
     bool is_gone(std::uint32_t p, std::uint64_t file) { return partitions_.is_gone(p, file); }
-    /// Bytes of text that are not read, as of the last poll; estimated for gzip, UTF-16 and UTF-32.
+    /// Bytes of text that are not read, as of the last poll; estimated unless it is plain UTF-8.
     std::optional<std::uint64_t> bytes_behind(std::uint32_t p) const {
         return partitions_.bytes_behind(p);
     }

@@ -32,6 +32,7 @@ class counting_job {
 
 public:
     bool accept_loss = false;
+    joinery::stream::job_rules rules = joinery::stream::worker_options().rules;
 
     // Runs until the input ends, or is sent SIGTERM once it has emitted the total `stop_at`.
     // Returns "20, complete", "10, lacks offsets 10 to 14" or the like.
@@ -40,7 +41,8 @@ public:
         joinery::extras::host host(
             {.name = "anna", .listen = "127.0.0.1:0", .data = folder_.path()});
         joinery::stream::worker<count> worker(
-            host.identity(), {.copies = 1, .cut_every = 5, .accept_loss = accept_loss});
+            host.identity(),
+            {.copies = 1, .cut_every = 5, .accept_loss = accept_loss, .rules = rules});
         const bool is_complete = host.run(worker, source, [&](const auto& step) {
             if (step.changes.value() == stop_at) ::kill(::getpid(), SIGTERM);
         });

@@ -87,7 +87,7 @@ lines access_of(const std::string& text, const extras::access_log_options& optio
 /// The records of a finished file, and then the warning of its format.
 template <class Show = decltype(&shown)>
 lines with_warning(const extras::detail::make_framing& make, std::string_view text,
-                   stream::job_rules rules = stream::job_rules::v0_6, Show show = &shown) {
+                   stream::job_rules rules = stream::job_rules::v1_0, Show show = &shown) {
     const auto format = make(rules);
     format->expect_finished_file();
     text.remove_prefix(format->read_head(text, true).value());
@@ -183,7 +183,7 @@ TEST_CASE("CSV as people save it gives the result of the clean file") {
         "site\tat\tms\na\t20260403T000010\t1.5\n\t\t\n\"b\"\t20260403T000110\t2.250\n",
         "ms | at | site\n1.5 | 1775174410 | a\n2.25 | 1775174470000 | \"b\" \n",
         "sep=^\nsite^at^ms\na^1775174410^1.5\nb^1775174470^2.25\n",
-        "site;at;ms;a, b, c, d, e\na;1775174410;1.5;x\nb;1775174470;2.250;y\n",
+        "site;at;ms;a, b, c, d, e\na;1775174410;1.5;x\nb;1775174470;2.25;y\n",
         ",site,at,ms\n0," + one + "\n1," + two + "\n",
         extras_test::gzip(table)};
     for (const std::string& text : variants) {
@@ -198,7 +198,6 @@ TEST_CASE("CSV as people save it gives the result of the clean file") {
     CHECK(csv_of("a b\n1  \n", {.separator = ' '}) == lines{"a=1|b="});
     CHECK(csv_of("word\nx;y\n", {.separator = ','}) == lines{"word=x;y"});
     CHECK(csv_of("word\nx\ny\n") == lines{"word=x", "word=y"});
-    CHECK(csv_of("a,a,Gr\xF6\xDF\n1,2,\xE4\na,a,Gr\xF6\xDF\n") == lines{"a=1|a_2=2|Größ=ä"});
     CHECK(csv_of("a,b\n\" x,\"\"y\"\"\r\n\",5\" nail\n") == lines{"a= x,\"y\"\r\n|b=5\" nail"});
     CHECK(csv_of("a,b\n").empty());
 }
@@ -214,7 +213,7 @@ TEST_CASE("a CSV row that cannot be read names the cause and spoils no other") {
     const auto ms = [](const stream::message& r) { return std::to_string(r.number("ms").real()); };
     check_parts(csv_of(doubtful, {}, ms), {"!\"1.234\" is ambiguous"});
     check_parts(csv_of("a;ms\nx;1\n0,5;1.234\n0.5;1.234\n1.5;1,234\n", {}, ms),
-                {"1.0", "1234.0", "1.234", "!ambiguous"});
+                {"1.0", "1234.0", "!ambiguous", "!ambiguous"});
     check_parts(csv_of("a,ms\nx,0.5\ny,\"1,234\"\n", {}, ms), {"0.5", "1234.0"});
     check_parts(csv_of("a\tms\nx\t0,5\ny\t1.234\n", {}, ms), {"0.5", "!ambiguous"});
     check_parts(
@@ -324,12 +323,32 @@ TEST_CASE("the rows below tell a title with separators from the header") {
 TEST_CASE("no CSV file has both 12,5 and 1.234 read as fractions") {
     check_parts(csv_of("a\tms\nx\t999\nx\t12,5\nx\t1.234\n", {}, &ms_of),
                 {"999", "12.5", "!.decimal"});
-    for (const char* text :
-         {"a|ms\nx|1.234\nx|12,5\n", "a;ms\n0.5;1.234\nx;12,5\n", "a,ms\nx,1.234\nx,\"12,5\"\n"}) {
+    for (const char* text : {"a|ms\n0.5|1.234\nx|12,5\n", "a,ms\nx,1.234\nx,\"12,5\"\n"}) {
         check_parts(csv_of(text, {}, &ms_of), {"1.234", "!.decimal"});
         check_parts(csv_of(text, {.decimal = stream::decimal_mark::comma}, &ms_of),
                     {"1234", "12.5"});
     }
+}
+
+TEST_CASE("a date or a position in another column does not make 1.500 a fraction") {
+    const auto csv = extras::detail::csv_format({});
+    for (const std::string other : {"1.1", "14.05", "03.04"}) {
+        const std::string row = other + ";1.500";
+        const std::string text = "pos;ms\n" + row + "\nx;2.5\n";
+        check_parts(csv_of(text, {}, &ms_of), {"!.decimal", "2.5"});
+        check_parts(csv_of("pos;ms\nx;7\n" + row, {}, &ms_of), {"7", "!.decimal"});
+        check_parts(csv_of(text, {.decimal = stream::decimal_mark::point}, &ms_of), {"1.5", "2.5"});
+        extras::csv messages(topic{{row}}, {.columns = {"pos", "ms"}, .separator = ';'});
+        check_parts(drain(messages, &ms_of), {"!.decimal"});
+        check_parts(with_warning(csv, text, stream::job_rules::v0_6, &ms_of), {"1.5", "2.5"});
+    }
+}
+
+TEST_CASE("1.500 alone does not show that a file with tabs has decimal points") {
+    const std::string text = "item\tms\ntea\t1.500\n";
+    check_parts(csv_of(text, {}, &ms_of), {"!.decimal"});
+    check_parts(with_warning(extras::detail::csv_format({}), text, stream::job_rules::v0_6, &ms_of),
+                {"1.5", "set .decimal"});
 }
 
 TEST_CASE("quotes that join whole rows are reported") {
@@ -363,7 +382,6 @@ TEST_CASE("a doubtful guess has a warning with the option that ends it") {
     check("a,b\nkg,m\n1,2\n", "line 2 looks like a header", {.header_line = 1});
     check("a;b,c\n1;2,5\n", ".separator", {.separator = ';'});
     check("a,a\n1,2\n", ".columns", {.columns = {"a", "a_2"}, .header_line = 1});
-    check("a|b\n1|1.234\n", ".decimal", {.decimal = stream::decimal_mark::point});
     check("a,b\n\"x,1\ny\",2\n", ".quoting", {.quoting = true});
     CHECK(with_warning(extras::detail::csv_format({}), "Title\n\na,b\nx,1.234\n").size() == 1);
 
@@ -576,8 +594,28 @@ TEST_CASE("a JSON member that is no finite number or no whole text spoils no oth
     const std::string lost = "\xEF\xBF\xBD";
     CHECK(json_of(R"({"a":"cut \ud83d","\uDE00":"\ud83d\ud83d\ude00\ud83d\u0041\\ud83d"})") ==
           lines{"a=cut " + lost + "|" + lost + "=" + lost + "😀" + lost + R"(A\ud83d)"});
-    CHECK(json_of("{\"a\":\t\"\\x22\\\"\t\\u12\",\"status\":000,\"b\":[NaN]}") ==
-          lines{"a=\\x22\"\t\\u12|status=000|b.0=NaN"});
+    CHECK(json_of("{\"a\":\t\"\\x22\\\"\t\",\"status\":000,\"b\":[NaN]}") ==
+          lines{"a=\\x22\"\t|status=000|b.0=NaN"});
+}
+
+TEST_CASE("a JSON string with an unknown escape is bad, except in a job with older rules") {
+    const lines objects{R"({"a":"C:\Users\new"})", R"({"a":"\u12"})", R"({"a":"\xylo"})",
+                        R"({"a":"C:\\Users \x5C"})"};
+    extras::json_lines source(topic{objects});
+    check_parts(drain(source),
+                {R"(!escape \U)", R"(!escape \u)", R"(!escape \x)", R"(a=C:\Users \x5C)"});
+
+    extras::json_lines older(topic{objects});
+    older.set_rules(0, stream::job_rules::v0_6);
+    check_parts(drain(older), {"a=C:\\Users\new", R"(a=\u12)", R"(a=\xylo)", R"(a=C:\Users \x5C)"});
+}
+
+TEST_CASE("a format that no job has given rules reads a message as it reads a line of a file") {
+    const std::string line = request(R"(7 "shop@file" "http://10.0.0.2:80" 3ms)");
+    extras::access_log messages(topic{{line}});
+    const auto record = messages.poll_message(0).value();
+    CHECK((record.has("router") && !record.has("forwarded")));
+    CHECK(shown(record) == access_of(line).at(0) + "|trace=7");
 }
 
 TEST_CASE("a job of 0.4 reads the values and the problems of 0.4") {
@@ -601,7 +639,7 @@ TEST_CASE("a job of 0.4 reads the values and the problems of 0.4") {
                 "quotes are plain text, set .quoting = false"});
 
     extras::json_lines objects(topic{{R"({"a":NaN})", R"({"a":01})", R"({"a":"\ud83d"})"}});
-    // Nobody calls set_rules, as behind a wrapper of that release.
+    objects.set_rules(0, old);
     check_parts(drain(objects), {"!member \"a\" is NaN", "!number", "!string"});
 }
 
@@ -687,7 +725,7 @@ TEST_CASE("a row that needs care gets it among plain ones") {
         {"\xEF\xBB\xBF"
          "3,4\n",
          "a=3|b=4"},
-        {"\xE4,5\n", "a=\xC3\xA4|b=5"},
+        {"\xE4,5\n", "!" + std::string(extras::detail::not_decoded)},
         {"6," + std::string(60, 'x') + "\n", "!a record of more than 50 bytes"}};
     std::string text = "a,b\n";
     lines right;

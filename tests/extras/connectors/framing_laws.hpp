@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include <extras/detail/connectors/files/encodings.hpp>
+#include <extras/detail/connectors/files/utf8.hpp>
 #include <extras/detail/connectors/formats/framing.hpp>
 
 #include <cstddef>

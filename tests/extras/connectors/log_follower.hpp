@@ -42,7 +42,7 @@ struct log_follower {
     std::uint64_t base = 0;
     std::map<std::uint64_t, bookmark> read = {}; ///< at the checkpoint
     std::vector<record> since = {};
-    joinery::stream::job_rules rules = joinery::stream::job_rules::v0_6;
+    joinery::stream::job_rules rules = joinery::stream::job_rules::v1_0;
 
     /// Nothing if the source has caught up or keeps waiting.
     std::optional<record> poll() {

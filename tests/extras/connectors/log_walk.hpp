@@ -30,7 +30,7 @@ public:
         bool leaves_zeros = false; ///< the writer does not append
         bool is_rising = false;
         bool is_plain = false; ///< the pattern has no *, and an older file is not to be read
-        joinery::stream::job_rules rules = joinery::stream::job_rules::v0_6;
+        joinery::stream::job_rules rules = joinery::stream::job_rules::v1_0;
     };
 
     log_walk(unsigned seed, habits with)

@@ -64,7 +64,7 @@ public:
 
     log_folder folder;
     extras::logs_options options = at_once;
-    stream::job_rules rules = stream::job_rules::v0_6;
+    stream::job_rules rules = stream::job_rules::v1_0;
 
 private:
     template <class T>

@@ -350,7 +350,7 @@ TEST_CASE("logs: a line above max_line is one bad record, and a poll does bounde
     CHECK(job.replays());
 }
 
-TEST_CASE("logs: text as people save it, written byte by byte") {
+TEST_CASE("logs: older rules guess the encoding of a text that is written byte by byte") {
     const std::u32string text = U"café one\r\n€ two\rthree\n";
     for (const std::string& bytes :
          {"\xef\xbb\xbf"
@@ -359,6 +359,8 @@ TEST_CASE("logs: text as people save it, written byte by byte") {
           wide(text, 2, false), wide(text, 2, true), wide(U"\ufeff" + text, 4, false)}) {
         const folder in;
         log_follower job = in.follow(patient);
+        job.rules = stream::job_rules::v0_6;
+        REQUIRE(job.replays());
         texts lines;
         for (const char byte : bytes) {
             append(in / "a", {byte});

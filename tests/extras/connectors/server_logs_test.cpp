@@ -27,7 +27,7 @@ namespace detail = joinery::extras::detail;
 namespace stream = joinery::stream;
 using texts = std::vector<std::string>;
 constexpr auto of_0_5 = stream::job_rules::v0_5;
-constexpr auto of_today = stream::job_rules::v0_6;
+constexpr auto of_today = stream::job_rules::v1_0;
 
 /// The field of each record, or "bad" or "none".
 texts values(const detail::make_framing& make, std::string_view text, std::string_view name,
@@ -201,8 +201,8 @@ TEST_CASE("without directives, #Fields is a header and # begins a row") {
           texts{"#general", "anna"});
 }
 
-TEST_CASE("a JSON string with a known and an unknown escape has a warning") {
-    detail::json_framing format({});
+TEST_CASE("a JSON string with a known and an unknown escape has a warning under older rules") {
+    detail::json_framing format({}, stream::job_rules::v0_6);
     const auto read = [&](std::string_view line) {
         stream::message record{.bytes = line};
         format.parse(record);

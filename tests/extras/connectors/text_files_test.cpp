@@ -18,6 +18,7 @@
 #include <filesystem>
 #include <random>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -49,10 +50,10 @@ std::string warnings(Source& from) {
     while (const auto next = from.poll_warning(0)) all += *next + '\n';
     return all;
 }
-texts lines_of(const std::string& bytes) {
+texts lines_of(const std::string& bytes, std::string_view encoding = "UTF-8") {
     const scratch folder;
     write_file(folder.path() / "a", bytes);
-    extras::text_files from(folder.path(), {.partitions = 1});
+    extras::text_files from(folder.path(), {.partitions = 1, .encoding = encoding});
     return rest(from);
 }
 
@@ -95,6 +96,10 @@ struct saved {
         const std::size_t cut = random() % bytes.size();
         if (packed) bytes = gzip(bytes.substr(0, cut)) + gzip("") + gzip(bytes.substr(cut));
     }
+
+    std::string encoding() const {
+        return "UTF-" + std::to_string(8 * units.width) + (units.big_endian ? "BE" : "LE");
+    }
 };
 
 } // namespace
@@ -107,7 +112,11 @@ TEST_CASE("every form reads as the clean file, in any blocks and from any offset
         std::mt19937 random(seed);
         const saved text(seed, random);
         write_file(path, text.bytes);
-        extras::text_files from(path, {.partitions = 1});
+        const bool is_guessed = seed / 72 % 2 == 0;
+        const auto rules = is_guessed ? stream::job_rules::v0_6 : stream::job_rules::v1_0;
+        const std::string encoding = is_guessed || text.units.width == 1 ? "" : text.encoding();
+        extras::text_files from(path, {.partitions = 1, .encoding = encoding});
+        from.set_rules(0, rules);
         texts lines;
         std::vector<std::uint64_t> offsets;
         while (const auto next = from.poll(0)) {
@@ -116,11 +125,14 @@ TEST_CASE("every form reads as the clean file, in any blocks and from any offset
         }
         REQUIRE((lines == text.lines));
         CHECK(from.ended(0));
-        CHECK(warnings(from).empty());
+        CHECK((is_guessed || warnings(from).empty()));
 
-        extras::detail::text_lines small({{path, extras::detail::readable_file(path).stamp(),
-                                           text.units, text.packed, text.bytes.size()}},
-                                         1000, 1 + random() % 50);
+        extras::detail::text_lines small({{path,
+                                           extras::detail::readable_file(path).stamp(),
+                                           {.units = text.units, .encoding = encoding},
+                                           text.packed,
+                                           text.bytes.size()}},
+                                         1000, rules, 1 + random() % 50);
         for (int round = 0; round < 8; ++round) {
             const std::uint64_t near = offsets[random() % offsets.size()] + random() % 4;
             const std::uint64_t to = near - std::min<std::uint64_t>(near, 2);
@@ -156,15 +168,18 @@ TEST_CASE("UTF-8 is checked in chunks as it is character by character") {
     }
 }
 
-TEST_CASE("text files of all forms in one folder are a source") {
+TEST_CASE("under older rules, text files of all forms in one folder are a source") {
     const scratch folder;
     std::mt19937 random(1);
     for (unsigned form = 0; form < 12; ++form)
         write_file(folder.path() / std::to_string(form), saved(form * 7, random).bytes);
     write_file(folder.path() / "empty.gz", gzip(""));
     write_file(folder.path() / "only a mark", "\ufeff");
-    joinery::testing::source_suite suite(
-        [&] { return extras::text_files(folder.path(), {.partitions = 13}); });
+    joinery::testing::source_suite suite([&] {
+        extras::text_files from(folder.path(), {.partitions = 13});
+        for (std::uint32_t p = 0; p < 13; ++p) from.set_rules(p, stream::job_rules::v0_6);
+        return from;
+    });
     CHECK(extras_test::joined(suite.run()).empty());
 }
 
@@ -173,11 +188,12 @@ TEST_CASE("concatenated files with marks, mixed line ends and padded gzip are re
     CHECK((lines_of(gzip("a\n") + std::string(512, '\0')) == texts{"a"}));
 }
 
-TEST_CASE("what is not Unicode is converted with one warning for each file") {
+TEST_CASE("older rules convert what is not Unicode, with one warning for each file") {
     const scratch folder;
     write_file(folder.path() / "a", "Z\u00fcrich\nZ\xfcrich\n\x80\n");
     write_file(folder.path() / "b", wide(U"\ufeffa\xd800\x62\n\xdc00", 2, false));
     extras::text_files from(folder.path(), {.partitions = 1});
+    from.set_rules(0, stream::job_rules::v0_6);
     CHECK((rest(from) == texts{"Z\u00fcrich", "Z\u00fcrich", "\u20ac", "a\ufffdb", "\ufffd"}));
     CHECK(from.poll_warning(0).value_or("").ends_with(
         "/a, byte 8: lines that are not UTF-8 are read as Windows-1252"));
@@ -198,17 +214,17 @@ TEST_CASE("archives and binary files are refused by name, with the cause") {
              {gzip(gzip("a")), "unpacked, it holds gzip"},
              {"%PDF-1.7\n", "PDF"},
              {"\177ELF\2\1\1\0"s, "binary"},
-             {"\xff\xd8\xff\xe0\1", "binary"},
+             {"\xff\xd8\xff\xe0\0"s, "binary"},
              {wide(U"\u6771\u4eac\u5927\u962a\u6771\u4eac\u5927\u962a\u6771\u4eac\u5927\n", 2,
                    false),
-              "needs a byte-order mark"}}) {
+              "needs the option .encoding"}}) {
         const scratch folder;
         write_file(folder.path() / "odd\n", each.first);
         CHECK_THROWS_WITH_AS(extras::text_files(folder.path()), Contains(each.second),
                              stream::source_failure);
         write_file(folder.path() / "text", "a\n");
         const std::string cause = each.second;
-        const bool is_archive = cause != "PDF" && cause != "binary" && !cause.contains("mark");
+        const bool is_archive = cause != "PDF" && cause != "binary" && !cause.contains("encoding");
         if (is_archive)
             CHECK_THROWS_WITH_AS(extras::text_files(folder.path()), Contains("skips_unreadable"),
                                  stream::source_failure);
@@ -226,7 +242,7 @@ TEST_CASE("truncated or damaged data is an error, at every poll") {
     for (std::size_t size = 2; size < whole.size(); ++size)
         CHECK_THROWS_WITH(lines_of(whole.substr(0, size)), Contains("truncated"));
     CHECK_THROWS_WITH(lines_of(whole + "garbage"), Contains("damaged"));
-    CHECK_THROWS_WITH(lines_of("\xff\xfe\x61"), Contains("ends within a character"));
+    CHECK_THROWS_WITH(lines_of("\xff\xfe\x61", "UTF-16"), Contains("ends within a character"));
 
     std::string wrong_sum = gzip(std::string(100'000, '\n'));
     wrong_sum[wrong_sum.size() - 8] ^= 1;

@@ -9,6 +9,13 @@
 
 namespace joinery::extras::detail {
 
+inline constexpr std::string_view utf8_mark = "\xef\xbb\xbf";
+
+/// Without the byte-order mark that some editors put before UTF-8.
+constexpr std::string_view without_mark(std::string_view text) {
+    return text.substr(text.starts_with(utf8_mark) ? utf8_mark.size() : 0);
+}
+
 /// Calls f(character) for each one, with an empty one for a byte that is none.
 template <class F>
 void for_each_character(std::string_view text, F f) {

@@ -87,7 +87,7 @@ private:
             return read_position::of(input_, found->second.first);
         for (const auto& [name, state] : stored)
             if (!state.first.empty()) return {.rules = read_position::of(name, state.first).rules};
-        return {.rules = static_cast<std::uint64_t>(stream::job_rules::v0_6)};
+        return {.rules = static_cast<std::uint64_t>(stream::detail::newest_rules)};
     }
     /// The consumer's table of inputs has the bookmarks of files, which overrule the offset.
     bool reads_files(const stored_job& job, const head& current) const {

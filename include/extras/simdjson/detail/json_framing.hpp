@@ -27,8 +27,10 @@ namespace joinery::extras::detail {
 class json_framing : public line_framing {
 public:
     explicit json_framing(stream::notation notation,
-                          stream::job_rules rules = stream::job_rules::v0_6)
-        : notation_(notation), is_lenient_(rules >= stream::job_rules::v0_5) {}
+                          stream::job_rules rules = stream::detail::newest_rules)
+        : notation_(notation),
+          is_lenient_(rules >= stream::job_rules::v0_5),
+          guesses_escapes_(rules < stream::job_rules::v1_0) {}
 
     void parse(stream::message& record) override {
         record.notation = notation_;
@@ -45,7 +47,7 @@ public:
         else if (error == simdjson::DEPTH_ERROR)
             record.problem =
                 "the JSON is nested more than 64 deep, or its nested names are too long";
-        else if (error == simdjson::NUMBER_ERROR)
+        else if (error == described_error)
             record.problem = problem_;
         else if (error == simdjson::TRAILING_CONTENT)
             record.problem = "more text follows the JSON object";
@@ -59,6 +61,7 @@ private:
     using value = simdjson::ondemand::value;
     using scan = basic_byte_scan<32>;
     static constexpr std::size_t most_depth = 64;
+    static constexpr error_code described_error = simdjson::NUMBER_ERROR; ///< by problem_
 
     static const char* why_no_object(std::string_view text) {
         if (text.starts_with('[')) return "a JSON array, but each line must be one object";
@@ -164,6 +167,12 @@ private:
         const bool in_string =
             error == simdjson::STRING_ERROR || error == simdjson::UNESCAPED_CHARS;
         if (!in_string || !is_lenient_) return error;
+        if (const std::string_view escape = unknown_escape(text);
+            !escape.empty() && !guesses_escapes_) {
+            problem_ = "invalid JSON: a string has the unknown escape " + printable(escape) +
+                       "; its writer must escape each backslash";
+            return described_error;
+        }
         if (!has_warned_of_escapes_ && has_doubtful_escape(text)) {
             has_warned_of_escapes_ = true;
             warn(R"(a string has an unknown escape, so a \n or \t in it may be literal text, )"
@@ -222,7 +231,7 @@ private:
                 !(is_lenient_ && is_loose_number(text))) {
                 problem_ = "invalid JSON: member " + json_string(name.substr(0, 60)) + " is " +
                            printable(text.substr(0, 60)) + ", which is no JSON number or string";
-                return simdjson::NUMBER_ERROR;
+                return described_error;
             }
         }
         gaps_.emplace_back(tail_.data(), token.data());
@@ -245,6 +254,7 @@ private:
 
     stream::notation notation_;
     bool is_lenient_;
+    bool guesses_escapes_;
     bool has_warned_of_escapes_ = false;
     simdjson::ondemand::parser parser_;
     std::string padded_;

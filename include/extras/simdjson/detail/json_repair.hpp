@@ -66,6 +66,17 @@ inline std::string with_repaired_strings(std::string_view json) {
     return repaired;
 }
 
+/// The first escape that neither JSON has nor nginx, which writes \xNN; empty if there is none.
+inline std::string_view unknown_escape(std::string_view json) {
+    for (std::size_t at = json.find('\\'); at != json.npos; at = json.find('\\', at + 2)) {
+        const std::string_view escape = json.substr(at, 4);
+        const bool is_hex = escape.size() == 4 && escape[1] == 'x' &&
+                            escape.find_first_not_of("0123456789abcdefABCDEF", 2) == escape.npos;
+        if (!is_hex && !is_known_escape(json.substr(at))) return escape.substr(0, 2);
+    }
+    return {};
+}
+
 /// Whether a string has an unknown escape beside a known one, as "C:\Users\new" does. Its writer
 /// may escape nothing, and then the known one is text too.
 inline bool has_doubtful_escape(std::string_view json) {

@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../../stream/job_rules.hpp"
 #include "../../../stream/source.hpp"
-#include "../../detail/connectors/files/encodings.hpp"
 #include "../../detail/connectors/files/file_form.hpp"
+#include "../../detail/connectors/files/guessed_text.hpp"
+#include "../../detail/connectors/files/text_decoder.hpp"
 #include "../../detail/connectors/files/unpacked_file.hpp"
+#include "../../detail/connectors/files/utf8.hpp"
 #include "zlib_inflater.hpp"
 
 #include <algorithm>
@@ -24,35 +27,44 @@ namespace joinery::extras::detail {
 struct text_part {
     std::string path;
     file_stamp stamp{};
-    code_units units{};
+    file_form form{};
     bool gzip = false;
     std::uint64_t size = 0; ///< on the disk
     std::uint64_t begin = 0;
     bool warned = false;
 
-    bool is_plain() const { return !gzip && units.width == 1; }
-    /// Deflate unpacks a byte to 1032 at most, and UTF-16 grows by half at most.
+    bool is_plain() const { return !gzip && !form.is_converted(); }
+    /// Deflate unpacks a byte to 1032 at most. UTF-16 grows by half at most, and a byte of another
+    /// encoding becomes one character.
     std::uint64_t end() const {
-        return begin + size * (gzip ? 1032 : 1) * (units.width == 2 ? 2 : 1);
+        const std::uint64_t growth = !form.encoding.empty() ? 4 : form.units.width == 2 ? 2 : 1;
+        return begin + size * (gzip ? 1032 : 1) * growth;
     }
 };
 
 /// The lines of some text files, one after the other.
 ///
 /// Value      the offset of a line is the begin of its file, plus the bytes before it there:
-///            unpacked, and as UTF-8 if they are UTF-16 or UTF-32.
+///            unpacked, and converted to UTF-8.
 /// Invariant  the next record is the first line that begins at wanted_ or later. All else is a
 ///            cache, which a seek backwards or a failure drops.
 /// Cost       no byte is searched twice. Memory: a block and the longest line up to max_line.
 class alignas(64) text_lines { // so that the threads of two partitions share no cache line
 public:
-    text_lines(std::vector<text_part> parts, std::size_t max_line,
+    text_lines(std::vector<text_part> parts, std::size_t max_line, stream::job_rules rules,
                std::size_t block = std::size_t{64} << 10U)
-        : parts_(std::move(parts)), max_line_(max_line), block_(block) {}
+        : parts_(std::move(parts)), max_line_(max_line), rules_(rules), block_(block) {
+        // At the first poll and not at that file, since another encoding makes a job begin again.
+        for (const text_part& each : parts_)
+            if (problem_.empty() && !each.form.problem.empty())
+                problem_ = "cannot read " + each.path + ": " + each.form.problem;
+    }
 
     std::uint64_t end() const { return parts_.empty() ? 0 : parts_.back().end(); }
     bool is_plain() const { return std::ranges::all_of(parts_, &text_part::is_plain); }
-    bool ended() const { return wanted_ >= end(); }
+    bool ended() const { return wanted_ >= end() && problem_.empty(); }
+    /// Each poll throws this as a source_failure.
+    void set_problem(std::string text) { problem_ = std::move(text); }
 
     void seek(std::uint64_t offset) {
         const bool goes_on = file_ && offset >= wanted_ && offset < part().end() &&
@@ -98,8 +110,10 @@ private:
     text_part& part() { return parts_[open_]; }
 
     void open() {
+        if (!problem_.empty()) throw stream::source_failure(problem_);
         open_ = index_of(wanted_);
         file_ = std::make_unique<unpacked_file>(part().path, part().stamp, &zlib_inflater::make);
+        decoder_ = text_decoder(part().form);
         buffer_.clear();
         units_.clear();
         at_ = lf_ = cr_ = valid_ = 0;
@@ -115,10 +129,11 @@ private:
         begin_ += at_;
         for (std::size_t* each : {&lf_, &cr_, &valid_}) *each -= (std::min)(*each, at_);
         at_ = 0;
-        const bool wide = part().units.width > 1;
-        more_ = file_->more(wide ? units_ : buffer_, block_);
-        if (wide && !transcode(part().units, units_, buffer_) &&
-            !std::exchange(part().warned, true))
+        const bool converts = part().form.is_converted();
+        more_ = file_->more(converts ? units_ : buffer_, block_);
+        if (converts) decoder_.decode(units_, buffer_);
+        if (!more_) decoder_.finish(buffer_);
+        if (decoder_.has_replaced() && !std::exchange(part().warned, true))
             warn(part().path + " has invalid code units, which are read as U+FFFD");
         if (!more_ && !units_.empty()) file_->fail("it ends within a character");
         if (begin_ + buffer_.size() > part().end()) file_->fail("it is longer than its size says");
@@ -145,9 +160,8 @@ private:
             const std::size_t stop = (std::min)(find('\n', lf_), find('\r', cr_));
             const std::uint64_t offset = begin_ + from;
             const bool skip = midline_ || offset < wanted_;
-            std::string_view line(buffer_.data() + from, stop - from);
             // Also behind the first line: files with marks get concatenated.
-            if (line.starts_with(utf8_mark)) line.remove_prefix(utf8_mark.size());
+            std::string_view line = without_mark({buffer_.data() + from, stop - from});
             // One byte behind the line end tells CR from CRLF.
             const bool whole = !more_ || stop + 1 < buffer_.size();
             if (!skip && line.size() > max_line_ && (whole || line.size() >= utf8_mark.size()))
@@ -164,28 +178,34 @@ private:
                 continue;
             }
             if (stop == buffer_.size() && (skip || line.empty())) return std::nullopt;
+            if (!skip && !is_utf8(from, stop)) line = not_utf8(line, offset, warn);
             const bool crlf = stop == cr_ && stop + 1 == lf_ && lf_ < buffer_.size();
             at_ = (std::min)(stop + (crlf ? 2 : 1), buffer_.size());
             midline_ = false;
             if (skip) continue;
             wanted_ = offset + 1;
-            return stream::record{offset,
-                                  is_utf8(from, stop) ? line : converted(line, offset, warn)};
+            return stream::record{offset, line};
         }
     }
     template <class Warn>
-    std::string_view converted(std::string_view line, std::uint64_t offset, Warn& warn) {
+    std::string_view not_utf8(std::string_view line, std::uint64_t offset, Warn& warn) {
+        if (!guesses_encoding(rules_))
+            throw stream::unreadable_record(place(offset) + ": " + std::string(not_decoded),
+                                            offset);
         if (!std::exchange(part().warned, true))
             warn(place(offset) + ": lines that are not UTF-8 are read as Windows-1252");
-        return line_ = from_windows_1252(line);
+        return line_ = text_under(rules_, line);
     }
 
     std::vector<text_part> parts_;
     std::size_t max_line_;
+    stream::job_rules rules_;
     std::size_t block_;
+    std::string problem_;
     std::uint64_t wanted_ = 0;
     std::size_t open_ = 0;
     std::unique_ptr<unpacked_file> file_;
+    text_decoder decoder_;
     std::string units_; ///< read, and not yet a character
     std::string buffer_;
     std::string line_;

@@ -23,7 +23,7 @@ struct event_clock {
     timestamp clock = start_of_time;    ///< of the mark that ends this batch
     bool has_heard = false;             ///< a record had a usable time
     timestamp ceiling = end_of_time;    ///< records move the watermark no further
-    job_rules rules = job_rules::v0_6;
+    job_rules rules = newest_rules;
     const char* warning = nullptr; ///< about the last time that was ambiguous
 
     /// Rejects a record as late or future by its least and greatest time, or else advances the

@@ -25,7 +25,7 @@ struct state_settings {
     std::uint32_t partition = 0;
     bool skip_bad = false;
     std::uint64_t hash_seed = 0; ///< differs between processes, so it must not affect any output
-    job_rules rules = job_rules::v0_6;
+    job_rules rules = newest_rules;
 };
 
 /// The result of one batch.

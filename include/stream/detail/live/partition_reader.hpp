@@ -78,11 +78,11 @@ private:
     template <class Source>
     void seek(Source& input, live_partition& owner, [[maybe_unused]] const live_context& in) {
         const position& at = owner.state().at();
+        if constexpr (requires { input.set_rules(p_, owner.rules()); })
+            input.set_rules(p_, owner.rules());
         generation_ = 0;
         check_generation(input, owner);
         is_first_ = true;
-        if constexpr (requires { input.set_rules(p_, owner.rules()); })
-            input.set_rules(p_, owner.rules());
         if constexpr (requires { requires Source::has_stable_metadata; }) owner.digest_metadata();
         if constexpr (changing_source<Source>) {
             input.resume(p_, resume_point{at.offset, owner.state().files(), owner.files_to_replay(),

@@ -204,7 +204,7 @@ private:
         while (r.ok() && made.marks.size() < count) made.marks.push_back(mark::read_from(r));
         if (!r.ok() || r.left() == 0) return made;
         made.rules = job_rules{r.u8()};
-        if (made.rules < job_rules::v0_4 || made.rules > job_rules::v0_6)
+        if (made.rules < job_rules::v0_4 || made.rules > detail::newest_rules)
             r.fail(wire::errc::bad_value);
         made.counted = r.varint();
         for (mark& each : made.marks) each.logs = detail::get_runs(r);

@@ -15,7 +15,7 @@ namespace joinery::stream::detail {
 
 /// `job` is null outside a live job, here and below.
 inline time_context context_of(const event_clock* job) {
-    if (job == nullptr) return {job_rules::v0_6};
+    if (job == nullptr) return {newest_rules};
     return {job->rules, job->rules >= job_rules::v0_5 ? job->windows.zone_of_input() : nullptr};
 }
 

@@ -57,7 +57,7 @@ public:
     bool more(std::string& to, std::size_t most) {
         return gzip_ ? unpack(to, most) : read(to, most);
     }
-    /// What form_of() needs. Precondition: nothing was read.
+    /// What text_reading::form_of needs. Precondition: nothing was read.
     std::string head() { return filled({}); }
     /// The same, behind the zeros that truncation leaves if the writer does not append.
     std::string head_behind_zeros() {

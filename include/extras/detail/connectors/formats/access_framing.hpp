@@ -26,7 +26,7 @@ class access_framing : public line_framing {
 public:
     /// `shift`: a request time in the file × 10^shift is in milliseconds.
     explicit access_framing(std::optional<int> shift,
-                            stream::job_rules rules = stream::job_rules::v0_6)
+                            stream::job_rules rules = stream::detail::newest_rules)
         : shift_(shift), rules_(rules) {}
 
     void parse(stream::message& record) override {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../../../stream/job_rules.hpp"
 #include "../../../../stream/notation.hpp"
 
 #include <algorithm>
@@ -31,11 +32,22 @@ constexpr bool has_doubtful_point(std::string_view field) {
            field.find_first_not_of("+-.0123456789") == field.npos && shown_mark(field) == 0;
 }
 
+/// Whether a field has this as its shown_mark.
+template <class Fields>
+bool shows_mark(const Fields& row, char mark) {
+    return std::ranges::any_of(row,
+                               [&](std::string_view field) { return shown_mark(field) == mark; });
+}
+template <class Fields>
+bool shows_one_mark(const Fields& row) {
+    return shows_mark(row, ',') != shows_mark(row, '.');
+}
+
 /// Infers the decimal mark from a row. A single value such as 1,2 may be a list or a version, so it
 /// decides only if the separator agrees: spreadsheets write a semicolon beside a decimal comma, and
-/// a comma beside a decimal point.
+/// a comma beside a decimal point. Beside a semicolon, 14.05 is as likely a date or a position.
 template <class Fields>
-stream::decimal_mark decimal_of(const Fields& row, char separator) {
+stream::decimal_mark decimal_of(const Fields& row, char separator, stream::job_rules rules) {
     using enum stream::decimal_mark;
     bool commas = false;
     bool points = false;
@@ -46,16 +58,18 @@ stream::decimal_mark decimal_of(const Fields& row, char separator) {
     }
     if (commas == points) return separator == ';' ? unknown : usual;
     if (commas) return separator == ';' ? comma : unknown;
+    if (separator == ';' && rules >= stream::job_rules::v1_0) return unknown;
     return separator == ',' ? point : usual;
 }
 
 /// In place of `usual`, which would read both 12,5 and 1.234 as fractions. A replay can begin at
 /// any row, so the first row alone decides which of the two is refused.
 template <class Fields>
-stream::decimal_mark single_mark_of(const Fields& first_row, char separator) {
-    const bool has_point = std::ranges::any_of(first_row, [](std::string_view field) {
-        return shown_mark(field) == '.' || has_doubtful_point(field);
-    });
+stream::decimal_mark single_mark_of(const Fields& first_row, char separator,
+                                    stream::job_rules rules) {
+    const bool guesses = rules < stream::job_rules::v1_0;
+    const bool has_point = shows_mark(first_row, '.') ||
+                           (guesses && std::ranges::any_of(first_row, has_doubtful_point));
     return has_point || separator == ',' ? stream::decimal_mark::likely_point
                                          : stream::decimal_mark::unknown;
 }

@@ -3,7 +3,7 @@
 
 #include "../../../../stream/job_rules.hpp"
 #include "../../../csv_options.hpp"
-#include "../files/encodings.hpp"
+#include "../files/guessed_text.hpp"
 #include "csv_head.hpp"
 #include "csv_row.hpp"
 #include "framing.hpp"
@@ -20,7 +20,7 @@
 namespace joinery::extras::detail {
 
 /// What a line `#Fields: a b`, or Zeek's `#fields`, declares. Nothing for other lines.
-inline std::optional<csv_head> fields_directive(std::string_view line) {
+inline std::optional<csv_head> fields_directive(std::string_view line, stream::job_rules rules) {
     line = without_mark(line);
     const bool is_zeek = line.starts_with("#fields\t");
     if (!is_zeek && !line.starts_with("#Fields:")) return std::nullopt;
@@ -32,8 +32,7 @@ inline std::optional<csv_head> fields_directive(std::string_view line) {
     if (row.split(line, head.separator) != nullptr || row.used() == 0) return std::nullopt;
     for (const std::string_view name : row.fields()) {
         if (name.empty() && head.separator == ' ') continue;
-        const bool is_utf8 = utf8_prefix(name) == name.size();
-        head.declared.push_back(is_utf8 ? std::string(name) : from_windows_1252(name));
+        head.declared.push_back(text_under(rules, name));
     }
     return head;
 }
@@ -60,7 +59,7 @@ inline std::optional<csv_head> read_directive_lines(std::string_view text, bool 
         if (!row.empty() && !is_comment(row, '#')) break;
         at += line->next;
         ++lines;
-        if (std::optional<csv_head> found = fields_directive(std::exchange(row, {}))) {
+        if (std::optional<csv_head> found = fields_directive(std::exchange(row, {}), rules)) {
             head = std::move(*found);
             head.line = lines;
         }
@@ -93,7 +92,8 @@ inline std::optional<csv_head> read_directives(std::string_view text, bool last,
     if (!begins_with_directive(below)) return csv_head{};
     const auto head = read_directive_lines(text, last, {first->next, 1}, options, rules);
     if (!head) return std::nullopt;
-    const auto named = fields_directive("#Fields:" + std::string(text.substr(0, first->size)));
+    const auto named =
+        fields_directive("#Fields:" + std::string(text.substr(0, first->size)), rules);
     return named && named->declared == head->declared ? head : csv_head{};
 }
 

@@ -5,6 +5,7 @@
 #include "../../../csv_options.hpp"
 #include "../../system/json_text.hpp"
 #include "../../system/text.hpp"
+#include "../files/guessed_text.hpp"
 #include "csv_decimal.hpp"
 #include "csv_directives.hpp"
 #include "csv_head.hpp"
@@ -27,7 +28,8 @@ namespace joinery::extras::detail {
 /// The rows of one CSV file. Without read_head, those of messages.
 class csv_framing : public framing {
 public:
-    explicit csv_framing(csv_options options, stream::job_rules rules = stream::job_rules::v0_6)
+    explicit csv_framing(csv_options options,
+                         stream::job_rules rules = stream::detail::newest_rules)
         : options_(std::move(options)), rules_(rules) {
         const char separator = options_.separator == 0 ? ',' : options_.separator;
         adopt({0, 0, separator, options_.columns}, false);
@@ -43,7 +45,8 @@ public:
         }
         const bool is_old = rules_ == stream::job_rules::v0_3;
         const csv_lookahead lookahead = is_old ? csv_lookahead::one_line : lookahead_;
-        std::optional<csv_head> found = csv_head_reader(text, last, options_, lookahead).read();
+        std::optional<csv_head> found =
+            csv_head_reader(text, last, options_, lookahead, rules_).read();
         if (!found) return std::nullopt;
         adopt(std::move(*found), !is_old);
         warn_of_head(text);
@@ -73,9 +76,12 @@ public:
         const csv_row& row = is_loose ? loose_ : row_;
         const std::vector<std::string_view>& fields = row.fields();
         record.notation = {decimal_, options_.time};
-        if (has_mark_per_row_) record.notation.decimal = decimal_of(fields, ';');
+        if (has_mark_per_row_) record.notation.decimal = decimal_of(fields, ';', rules_);
         if (head_.names.empty()) {
             record.problem = "no header row was found in the file: set .header_line or .columns";
+        } else if (has_undecoded_names_) {
+            record.problem = problem_ = "the header is line " + std::to_string(head_.line) +
+                                        ", and " + std::string(not_decoded);
         } else if (changes_columns(record.bytes)) {
             record.problem = problem_ = "this line names other columns than line " +
                                         std::to_string(head_.line) +
@@ -129,15 +135,19 @@ private:
             headers_.push_back({name, {}});
         }
         using enum stream::decimal_mark;
-        decimal_ = options_.decimal.value_or(decimal_of(head_.first_row, head_.separator));
+        const char separator = head_.separator;
+        decimal_ = options_.decimal.value_or(decimal_of(head_.first_row, separator, rules_));
         if (!options_.decimal && decimal_ == usual && has_single_mark)
-            decimal_ = single_mark_of(head_.first_row, head_.separator);
+            decimal_ = single_mark_of(head_.first_row, separator, rules_);
         watches_commas_ = !options_.decimal && decimal_ == usual;
-        has_mark_per_row_ = !options_.decimal && decimal_ == unknown && head_.separator == ';';
+        has_mark_per_row_ =
+            !options_.decimal && separator == ';' && !shows_one_mark(head_.first_row);
+        has_undecoded_names_ =
+            options_.columns.empty() && !std::ranges::all_of(head_.names, is_utf8);
         const bool takes_quotes = options_.quoting != false && !watches_commas_;
-        splitter_ = headers_.empty() || has_mark_per_row_
+        splitter_ = headers_.empty() || has_mark_per_row_ || has_undecoded_names_
                         ? csv_splitter()
-                        : csv_splitter(headers_, head_.separator, takes_quotes, options_.comment,
+                        : csv_splitter(headers_, separator, takes_quotes, options_.comment,
                                        options_.escape);
     }
 
@@ -179,7 +189,7 @@ private:
     /// A replay can begin at any row, so the columns of a file cannot change.
     bool changes_columns(std::string_view line) const {
         if (head_.declared.empty()) return false;
-        const std::optional<csv_head> other = fields_directive(line);
+        const std::optional<csv_head> other = fields_directive(line, rules_);
         return other && other->declared != head_.declared;
     }
 
@@ -195,9 +205,10 @@ private:
 
     /// Unlike a record, a warning may depend on how much of the file is there.
     void warn_of_head(std::string_view text) {
-        const csv_head best = csv_head_reader(text, true, options_, csv_lookahead::whole_title)
-                                  .read()
-                                  .value_or(head_);
+        const csv_head best =
+            csv_head_reader(text, true, options_, csv_lookahead::whole_title, rules_)
+                .read()
+                .value_or(head_);
         if (const std::size_t other = best.line != head_.line ? best.line : best.other_line)
             warn("line " + std::to_string(other) +
                  " looks like a header, but is read as a record: set .header_line");
@@ -271,8 +282,7 @@ private:
         if (!name.empty() && (name[0] & 0x80) == 0 && folded(name[0]) != folded(*first))
             return false;
 
-        const std::string converted =
-            utf8_prefix(text) == text.size() ? "" : from_windows_1252(text);
+        const std::string converted = is_utf8(text) ? "" : text_under(rules_, text);
         if (other_.split(converted.empty() ? text : converted, separator) != nullptr) return false;
         if (other_.used() != headers_.size()) return false;
         for (std::size_t i = 0; i < headers_.size(); ++i)
@@ -302,6 +312,7 @@ private:
     csv_head head_;
     stream::decimal_mark decimal_ = stream::decimal_mark::usual;
     bool has_mark_per_row_ = false;
+    bool has_undecoded_names_ = false;
     bool watches_commas_ = false;   ///< both marks are read, and there was no warning yet
     bool has_joined_lines_ = false; ///< until then, parse need not look for line breaks
     bool has_warned_of_quotes_ = false;

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../../../stream/job_rules.hpp"
 #include "../../../../stream/number.hpp"
 #include "../../../../stream/parse_time.hpp"
 #include "../../../csv_options.hpp"
-#include "../files/encodings.hpp"
+#include "../files/guessed_text.hpp"
 #include "csv_row.hpp"
 #include "framing.hpp"
 
@@ -44,10 +45,11 @@ enum class csv_lookahead : std::uint8_t {
 class csv_head_reader {
 public:
     csv_head_reader(std::string_view text, bool last, const csv_options& options,
-                    csv_lookahead lookahead)
+                    csv_lookahead lookahead, stream::job_rules rules)
         : text_(text),
           last_(last),
           lookahead_(lookahead),
+          rules_(rules),
           options_(options),
           separators_(options.separator != 0 ? std::string(1, options.separator) : "\t;|,") {}
 
@@ -270,8 +272,7 @@ private:
         made.sound = row.split(text, separator) == nullptr;
         made.used = row.used();
         for (const std::string_view field : row.fields()) {
-            const bool utf8 = utf8_prefix(field) == field.size();
-            made.fields.push_back(utf8 ? std::string(field) : from_windows_1252(field));
+            made.fields.push_back(text_under(rules_, field));
             made.filled += field.empty() ? 0U : 1U;
             made.names = made.names && !is_value(made.fields.back());
         }
@@ -306,6 +307,7 @@ private:
     std::string_view text_;
     bool last_;
     csv_lookahead lookahead_;
+    stream::job_rules rules_;
     const csv_options& options_;
     std::string separators_;
     std::size_t at_ = 0;

@@ -136,8 +136,7 @@ private:
         std::unique_lock lock(*mutex_, std::defer_lock);
         if (p >= first_.size()) lock.lock();
         reader& found = p < first_.size() ? first_[p] : added_[p];
-        // A wrapper that does not forward set_rules may feed a job of 0.4.
-        if (!found.format) found.format = make_(stream::job_rules::v0_4);
+        if (!found.format) found.format = make_(stream::detail::newest_rules);
         return found;
     }
 

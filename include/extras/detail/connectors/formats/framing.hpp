@@ -53,8 +53,8 @@ inline std::optional<frame> first_line(std::string_view text, bool last) {
 /// How one file of `logs` is cut into records; as it stands, into lines. Each opening of a file
 /// makes one and calls read_head, also if reading continues in the middle.
 ///
-/// A text is UTF-8 or Windows-1252, and has no byte-order mark at its start. `last` says that
-/// nothing follows it. A replay must find the same records in a file that has grown, so:
+/// A text is UTF-8 except in lines that do not decode, and has no byte-order mark at its start.
+/// `last` says that nothing follows it. A replay must find the same records in a grown file, so:
 /// - An answer without `last` stays the same for every longer text. Else answer nothing.
 /// - A frame that needed `last` is found again, with `last`, in the text up to its `next`.
 /// - Only read_head changes what later calls answer.

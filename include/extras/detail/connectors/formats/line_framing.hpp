@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../system/text.hpp"
 #include "framing.hpp"
 
 #include <algorithm>
@@ -10,11 +11,6 @@
 #include <string_view>
 
 namespace joinery::extras::detail {
-
-/// Without a byte-order mark, which files that were concatenated have at the start of a line.
-constexpr std::string_view without_mark(std::string_view text) {
-    return text.substr(text.starts_with("\xEF\xBB\xBF") ? 3 : 0);
-}
 
 constexpr std::string_view without_blanks(std::string_view text) {
     const auto is_blank = [](char c) { return c == ' ' || c == '\t' || c == '\r' || c == '\n'; };

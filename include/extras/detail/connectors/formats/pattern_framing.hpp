@@ -22,7 +22,7 @@ namespace joinery::extras::detail {
 class pattern_framing : public line_framing {
 public:
     explicit pattern_framing(const access_pattern& pattern,
-                             stream::job_rules rules = stream::job_rules::v0_6)
+                             stream::job_rules rules = stream::detail::newest_rules)
         : rules_(rules),
           pattern_(pattern),
           without_syntax_(pattern),

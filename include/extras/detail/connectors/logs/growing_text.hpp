@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../files/encodings.hpp"
 #include "../files/file_form.hpp"
+#include "../files/text_decoder.hpp"
+#include "../files/text_reading.hpp"
 #include "../files/unpacked_file.hpp"
+#include "../files/utf8.hpp"
 #include "text_digest.hpp"
 #include "zero_gap.hpp"
 
@@ -23,20 +25,8 @@ public:
     using source_failure::source_failure;
 };
 
-/// Like form_of, for a file that may end within a character, or have zeros where a machine crashed.
-inline file_form growing_form_of(std::string_view head) {
-    const file_form form = form_of(head);
-    if (form.refusal.empty() || !container_of(head).empty()) return form;
-    const file_form even = form_of(head.substr(0, head.size() / 4 * 4));
-    if (even.units.width > 1) return even;
-    const std::string_view line = head.substr(0, head.find('\n'));
-    const bool is_text =
-        !line.empty() && utf8_prefix(line) == line.size() && !has_odd_controls(line);
-    return is_text ? file_form{} : form;
-}
-
-/// A window on the text of an open file that may grow: unpacked, and as UTF-8 if it is UTF-16 or
-/// UTF-32. Positions count the bytes of that text.
+/// A window on the text of an open file that may grow: unpacked, and converted to UTF-8. Positions
+/// count the bytes of that text.
 ///
 /// Invariant  after each read the file still began as it did, and had the last bytes of the read
 ///            before, so its bytes are of the same log.
@@ -44,23 +34,25 @@ inline file_form growing_form_of(std::string_view head) {
 class growing_text {
 public:
     growing_text(const std::string& path, readable_file file, inflater::factory gunzip,
-                 bool skips_zeros)
+                 bool skips_zeros, const text_reading& reading)
         : file_(path, std::move(file), std::nullopt, gunzip),
           text_(skips_zeros ? file_.head_behind_zeros() : file_.head()),
           guard_(file_.is_gzip() ? file_.stored(0, head_size) : text_),
-          form_(growing_form_of(text_)) {
+          form_(reading.growing_form_of(text_)),
+          decoder_(form_) {
         check_guard();
-        if (form_.units.width > 1) {
+        if (!form_.problem.empty()) file_.fail(form_.problem);
+        if (form_.is_converted()) {
             units_ = std::exchange(text_, {});
-            valid_units_ = transcode(form_.units, units_, text_);
+            decoder_.decode(units_, text_);
         }
     }
 
     const file_form& form() const { return form_; }
     const unpacked_file& file() const { return file_; }
     /// Whether positions are those of the file.
-    bool is_plain() const { return !file_.is_gzip() && form_.units.width == 1; }
-    bool has_valid_units() const { return valid_units_; }
+    bool is_plain() const { return !file_.is_gzip() && !form_.is_converted(); }
+    bool has_valid_units() const { return !decoder_.has_replaced(); }
     /// Why the text read so far is incomplete; else empty.
     std::string_view flaw() const {
         if (!file_.flaw().empty()) return file_.flaw();
@@ -127,16 +119,17 @@ public:
         const std::size_t dropped = passed();
         text_.erase(0, dropped);
         begin_ += dropped;
-        const bool wide = form_.units.width > 1;
         const file_tail before = file_.tail();
-        const bool more = file_.more(wide ? units_ : text_, block_);
+        const bool more = file_.more(form_.is_converted() ? units_ : text_, block_);
         block_ = more ? (std::min)(2 * block_, largest_block) : head_size;
         if (more) check_guard();
         if (more && !file_.has(before)) throw file_replaced("a file was overwritten");
-        if (wide && !transcode(form_.units, units_, text_)) valid_units_ = false;
+        if (form_.is_converted()) decoder_.decode(units_, text_);
         blank_text();
         return more;
     }
+    /// Takes the end of the file for that of its text.
+    void finish() { decoder_.finish(text_); }
     /// From now on, a change in so many bytes at the start of the text counts as a replacement.
     void guard(std::size_t bytes) {
         if (bytes * form_.units.width <= guard_.size()) return;
@@ -171,6 +164,7 @@ private:
     std::string guard_; ///< the first bytes on the disk
     text_digest digest_;
     file_form form_;
+    text_decoder decoder_;
     std::string units_;                    ///< read, and not yet a character
     std::uint64_t begin_ = 0;              ///< of text_
     std::uint64_t position_ = 0;           ///< may be behind end()
@@ -179,7 +173,6 @@ private:
     std::uint64_t no_gap_ = 0;             ///< no gap begins
     zero_gaps blanked_;
     std::size_t block_ = head_size;
-    bool valid_units_ = true;
 };
 
 } // namespace joinery::extras::detail

@@ -94,6 +94,7 @@ struct log_copy {
     std::string refusal;
     std::string sample;
     bool gzip = false;
+    bool is_converted = false;
     std::size_t width = 1;               ///< of a code unit
     std::uint32_t trailer = 0;           ///< gzip: the length of its last member, modulo 2^32
     std::optional<std::uint64_t> length; ///< of its text
@@ -102,7 +103,7 @@ struct log_copy {
     std::string flaw;                    ///< drained, and its text breaks off
 
     std::uint64_t size() const { return stamp[1]; }
-    bool is_plain() const { return !gzip && width == 1; }
+    bool is_plain() const { return !gzip && !is_converted; }
     std::pair<std::uint64_t, std::uint64_t> written() const { return {stamp[2], stamp[3]}; }
     /// Whether its path has led to another file, or to none.
     bool has_left(const readable_file& opened) const {
@@ -113,7 +114,7 @@ struct log_copy {
     bool ends_by(std::uint64_t position) const { return length ? *length <= position : is_assumed; }
     /// A guess for a large file that was never compared. A trailer is wrong for several members.
     bool seems_to_end_at(std::uint64_t position) const {
-        if (width != 1 || position <= small_size || !checked.digests.empty()) return false;
+        if (is_converted || position <= small_size || !checked.digests.empty()) return false;
         return length ? *length == position : trailer == (position & 0xffff'ffffU);
     }
     void unmatch() {

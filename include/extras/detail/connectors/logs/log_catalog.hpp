@@ -37,7 +37,7 @@ public:
         : pattern_(std::move(pattern)),
           options_(options),
           opener_(options, gunzip, options.complete || pattern_.is_drop_folder()),
-          digests_(gunzip) {}
+          digests_(opener_.digests()) {}
 
     void set_framing(make_framing make) {
         opener_.set_framing(std::move(make));
@@ -46,6 +46,7 @@ public:
     void set_rules(stream::job_rules rules) {
         if (opener_.rules() != rules) clear();
         opener_.set_rules(rules);
+        digests_ = opener_.digests();
     }
     /// Whether files are told apart by their whole text, not by their first record as in 0.3.
     bool compares() const { return rules() != stream::job_rules::v0_3; }
@@ -291,6 +292,7 @@ private:
         copy.provisional = head.provisional;
         copy.sample = head.sample;
         copy.gzip = text.file().is_gzip();
+        copy.is_converted = text.form().is_converted();
         copy.width = text.form().units.width;
         const std::uint64_t hole = (std::min)(text.file().hole(), copy.size());
         copy.length = text.is_plain() ? std::optional(copy.size() - hole) : std::nullopt;

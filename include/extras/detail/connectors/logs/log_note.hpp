@@ -8,6 +8,7 @@
 #include <array>
 #include <cstdint>
 #include <optional>
+#include <utility>
 
 namespace joinery::extras::detail {
 
@@ -43,8 +44,7 @@ struct log_note {
     }
 
     std::array<std::uint64_t, 3> words() const {
-        const std::uint64_t flags = (rules >= stream::job_rules::v0_5 ? v0_5_bit : 0U) |
-                                    (rules >= stream::job_rules::v0_6 ? v0_6_bit : 0U) |
+        const std::uint64_t flags = code_of_rules[std::to_underlying(rules)] << rules_shift |
                                     (is_rotated ? 2U : 0U) | (has_more ? 1U : 0U);
         return {digest, gaps ? word_of_gaps() : opening,
                 series << series_shift | (offset & offset_mask) << 2U | flags};
@@ -57,9 +57,8 @@ struct log_note {
                       .offset = (last >> 2U) & offset_mask,
                       .is_rotated = (last & 2U) != 0,
                       .has_more = (last & 1U) != 0};
-        if ((last & v0_5_bit) != 0)
-            note.rules = (last & v0_6_bit) != 0 ? stream::job_rules::v0_6 : stream::job_rules::v0_5;
-        if ((last & v0_5_bit) != 0 && (mark.file & gap_bit) != 0)
+        note.rules = rules_of_code[last >> rules_shift & 3U];
+        if (note.rules >= stream::job_rules::v0_5 && (mark.file & gap_bit) != 0)
             note.gaps = note.gaps_of_word(mark.note[1]);
         else
             note.opening = mark.note[1];
@@ -68,8 +67,11 @@ struct log_note {
 
 private:
     static constexpr std::uint64_t offset_mask = (std::uint64_t{1} << 40U) - 1;
-    static constexpr std::uint64_t v0_5_bit = std::uint64_t{1} << 43U;
-    static constexpr std::uint64_t v0_6_bit = std::uint64_t{1} << 42U;
+    static constexpr unsigned rules_shift = 42;
+    static constexpr std::array<std::uint64_t, 5> code_of_rules{0, 0, 2, 3, 1};
+    static constexpr std::array rules_of_code{stream::job_rules::v0_4, stream::job_rules::v1_0,
+                                              stream::job_rules::v0_5, stream::job_rules::v0_6};
+    static_assert(code_of_rules.size() == std::to_underlying(stream::detail::newest_rules) + 1);
     static constexpr std::uint64_t two_gaps_bit = std::uint64_t{1} << 63U;
     static constexpr std::uint64_t half_mask = 0xffff'ffffU;
     static constexpr std::uint64_t third_mask = 0x1f'ffffU;

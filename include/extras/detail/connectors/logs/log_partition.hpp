@@ -3,6 +3,7 @@
 
 #include "../../../../stream/live_source.hpp"
 #include "../../../logs_options.hpp"
+#include "changed_encoding.hpp"
 #include "log_bookmarks.hpp"
 #include "log_catalog.hpp"
 #include "log_patterns.hpp"
@@ -95,7 +96,8 @@ public:
     }
     bool is_gone(std::uint64_t file) {
         const std::uint64_t id = file & ~cut_bits;
-        // The bookmark is needed again once the patterns are put right.
+        // The bookmark is needed again once the patterns or the encoding are put right.
+        if (!checked_changes_ && catalog_.opener().converts()) return false;
         if (patterns_ && patterns_->has_refused()) return false;
         return replay_.empty() && !(reader_ && log_->id == id) && catalog_.forget(id);
     }
@@ -198,9 +200,9 @@ private:
         try {
             if (const auto& unread = catalog_.unread())
                 refuse_unread(unread->first, unread->second);
-            if (!patterns_ || checked_changes_ == catalog_.changes()) return;
-            patterns_->check_overlap(p_, catalog_);
-            if (checked_changes_ || patterns_->check_bookmarks(p_, catalog_))
+            if (checked_changes_ == catalog_.changes()) return;
+            if (patterns_) patterns_->check_overlap(p_, catalog_);
+            if (checked_changes_ || check_bookmarks())
                 checked_changes_ = catalog_.changes();
             else
                 catalog_.match_again();
@@ -209,6 +211,9 @@ private:
             catalog_.scan_soon(); // so that each poll fails
             throw;
         }
+    }
+    bool check_bookmarks() {
+        return check_encoding(catalog_) && (!patterns_ || patterns_->check_bookmarks(p_, catalog_));
     }
     void review_missing() {
         review_missing_logs(catalog_, reader_ ? log_ : nullptr, options_.complete, now_);

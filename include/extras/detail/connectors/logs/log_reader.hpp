@@ -42,13 +42,14 @@ public:
     /// Reads up to the first record. Throws a source_failure, as next() does.
     log_reader(const std::string& path, readable_file file, std::unique_ptr<framing> format,
                std::size_t max_line, std::uint64_t name_hash, inflater::factory gunzip,
-               stream::job_rules rules = stream::job_rules::v0_6, bool zeros_are_text = false)
-        : text_(path, std::move(file), gunzip, rules != stream::job_rules::v0_3),
+               const text_reading& reading = {}, bool zeros_are_text = false)
+        : rules_(reading.rules),
+          text_(path, std::move(file), gunzip, rules_ != stream::job_rules::v0_3, reading),
           format_(std::move(format)),
           max_line_(std::min<std::size_t>(max_line, std::size_t{1} << 30U)),
           too_long_("a record of more than " + std::to_string(max_line_) + " bytes"),
-          passes_zeros_(rules >= stream::job_rules::v0_5 && !zeros_are_text) {
-        head_.has_zeros = (rules >= stream::job_rules::v0_5 && text_.file().hole() > 0) ||
+          passes_zeros_(rules_ >= stream::job_rules::v0_5 && !zeros_are_text) {
+        head_.has_zeros = (rules_ >= stream::job_rules::v0_5 && text_.file().hole() > 0) ||
                           (passes_zeros_ && text_.ahead().find('\0') != std::string_view::npos);
         try {
             if (!text_.form().refusal.empty())
@@ -60,7 +61,9 @@ public:
                 if (text_.read_on()) continue;
                 head_.provisional = true;
                 const bool begins_gzip = gzip_mark.starts_with(text_.ahead());
-                if (text_.flaw().empty() && !begins_gzip) identify(true, name_hash);
+                if (!text_.flaw().empty() || begins_gzip) break;
+                text_.finish();
+                identify(true, name_hash);
                 break;
             }
         } catch (const std::invalid_argument& refused) {
@@ -102,6 +105,7 @@ public:
             stuck_ = !text_.read_on();
             if (stuck_) break;
         }
+        if (last && text_.end() < limit) text_.finish();
         const bool at_end = limit == no_limit ? text_.flaw().empty() : text_.end() >= limit;
         if (!last || !at_end) return result::dry;
         stuck_ = false;
@@ -238,7 +242,7 @@ private:
         } else if (const std::optional<frame> found = find(text, true)) {
             if (found->skip || found->next < text.size()) return found;
             const std::string_view bytes = text.substr(0, found->size);
-            const bool is_whole = found->size < found->next && utf8_prefix(bytes) == bytes.size();
+            const bool is_whole = found->size < found->next && is_utf8(bytes);
             held_ = is_whole ? held::record : held::fragment;
             if (is_whole)
                 line_ = bytes;
@@ -275,13 +279,18 @@ private:
             keep_start(bytes);
             return hand_out_long(to, next);
         }
-        const bool is_utf8 = text_.is_utf8(bytes.size());
+        const bool is_valid = text_.is_utf8(bytes.size());
         // Also behind the first line: files with marks get concatenated.
-        if (bytes.starts_with(utf8_mark)) bytes.remove_prefix(utf8_mark.size());
-        converted_ = converted_ || !is_utf8;
-        to.bytes = is_utf8 ? bytes : std::string_view(line_ = from_windows_1252(bytes));
+        to.bytes = without_mark(bytes);
         text_.advance(next);
         to.bookmark.end = text_.position();
+        if (is_valid) return format_->parse(to);
+        if (!guesses_encoding(rules_)) {
+            to.problem = not_decoded;
+            return;
+        }
+        converted_ = true;
+        to.bytes = line_ = text_under(rules_, to.bytes);
         format_->parse(to);
     }
 
@@ -305,6 +314,7 @@ private:
         to.bookmark.end = text_.position();
     }
 
+    stream::job_rules rules_;
     growing_text text_;
     std::unique_ptr<framing> format_;
     std::size_t max_line_;

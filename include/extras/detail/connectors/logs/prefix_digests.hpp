@@ -20,7 +20,8 @@ public:
     /// Thrown once a poll has read enough. The same call continues where this one has stopped.
     struct paused {};
 
-    explicit prefix_digests(inflater::factory gunzip) : gunzip_(gunzip) {}
+    prefix_digests(inflater::factory gunzip, text_reading reading)
+        : gunzip_(gunzip), reading_(std::move(reading)) {}
 
     void begin_poll() { reads_ = 0; }
     /// Of the text up to `end`, or of all of a shorter one, with zeros in the gaps. Throws paused
@@ -65,6 +66,8 @@ private:
             count_read();
             if (text.read_on()) continue;
             if (text.is_plain()) throw file_replaced("a file was truncated");
+            text.finish();
+            text.advance(std::min<std::uint64_t>(text.ahead().size(), end - text.position()));
             copy.checked.length = text.end();
             if (text.flaw().empty()) copy.length = text.end();
             break;
@@ -77,7 +80,7 @@ private:
         readable_file file(copy.path);
         if (copy.has_left(file)) throw file_replaced("a file has moved");
         copy.checked.text =
-            std::make_shared<growing_text>(copy.path, std::move(file), gunzip_, true);
+            std::make_shared<growing_text>(copy.path, std::move(file), gunzip_, true, reading_);
         copy.checked.text->blank(gaps);
         copy.checked.has_met_zeros = false;
     }
@@ -86,6 +89,7 @@ private:
     }
 
     inflater::factory gunzip_;
+    text_reading reading_;
     std::size_t reads_ = 0;
 };
 

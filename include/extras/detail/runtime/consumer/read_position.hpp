@@ -60,7 +60,8 @@ struct read_position {
             is_valid = error == std::errc();
             text.remove_prefix(static_cast<std::size_t>(end - text.data()));
         }
-        if (!is_valid || !text.empty() || made.rules > static_cast<std::uint64_t>(newest_rules))
+        if (!is_valid || !text.empty() ||
+            made.rules > static_cast<std::uint64_t>(stream::detail::newest_rules))
             throw std::runtime_error("consumer: another program or a later release has written the "
                                      "position of " +
                                      input);
@@ -68,8 +69,6 @@ struct read_position {
     }
 
 private:
-    static constexpr stream::job_rules newest_rules = stream::job_rules::v0_6;
-
     static std::array<std::pair<const char*, std::uint64_t read_position::*>, 5> fields() {
         return {{{"offset=", &read_position::offset},
                  {" last=", &read_position::last},

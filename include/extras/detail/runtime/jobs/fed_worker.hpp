@@ -101,8 +101,11 @@ private:
             return;
         }
         worker_.expect_partitions(source_.partitions());
-        for (std::uint32_t p = 0; p < source_.partitions(); ++p)
+        for (std::uint32_t p = 0; p < source_.partitions(); ++p) {
+            if constexpr (requires { source_.set_rules(p, worker_.input_rules()); })
+                source_.set_rules(p, worker_.input_rules());
             worker_.expect_input(p, source_.generation(p));
+        }
     }
     bool await_source() {
         if constexpr (can_wait) source_.refresh();
