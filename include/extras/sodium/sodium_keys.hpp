@@ -92,7 +92,7 @@ public:
     static std::vector<key> parse(std::string text, const std::string& where) {
         std::ranges::replace(text, ',', ' ');
         if (text.find('\n') == text.npos) std::ranges::replace(text, '\r', '\n');
-        std::istringstream lines(text.starts_with("\xef\xbb\xbf") ? text.substr(3) : text);
+        std::istringstream lines{std::string(detail::without_mark(text))};
         std::vector<key> all;
         std::string line, word;
         for (int number = 1; std::getline(lines, line); ++number) {
@@ -139,8 +139,9 @@ private:
         if (!from_.file.empty()) {
             std::error_code unknown;
             const bool is_file = std::filesystem::is_regular_file(from_.file, unknown);
-            auto read = is_file ? detail::small_file(from_.file) : std::nullopt;
-            if (!read) throw denied(where_ + " is not a readable file of up to 64 KiB");
+            auto read =
+                is_file ? detail::small_file(from_.file) : std::unexpected(detail::no_small_file);
+            if (!read) throw denied("cannot read " + where_ + ": " + std::string(read.error()));
             text = std::move(*read);
         } else if (const char* value = std::getenv(from_.variable.c_str())) { // NOLINT(*-mt-unsafe)
             text = value;

@@ -2,12 +2,16 @@
 // Opens sockets and files with close-on-exec, which Asio and std::ifstream do not set.
 #pragma once
 
+#include "text.hpp"
+
 #include <cstddef>
 #include <cstdio>
+#include <expected>
 #include <fcntl.h>
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <sys/socket.h>
 
 namespace joinery::extras::detail {
@@ -41,22 +45,35 @@ inline int accept_socket(int listener) {
 
 #endif
 
-/// A whole file, such as one with a password. Nothing if it is unreadable or longer than `most`.
-inline std::optional<std::string> small_file(const std::string& path, std::size_t most = 65'536) {
+/// Nothing if it is unreadable or longer than `most`.
+inline std::optional<std::string> whole_file(const std::string& path, std::size_t most) {
     const auto close = [](std::FILE* opened) { std::fclose(opened); };
     const std::unique_ptr<std::FILE, decltype(close)> file(std::fopen(path.c_str(), "re"));
     if (!file) return std::nullopt;
-    std::string text;
+    std::string bytes;
     for (char part[4096]; std::feof(file.get()) == 0;) {
-        text.append(part, std::fread(part, 1, sizeof part, file.get()));
-        if (std::ferror(file.get()) != 0 || text.size() > most) return std::nullopt;
+        bytes.append(part, std::fread(part, 1, sizeof part, file.get()));
+        if (std::ferror(file.get()) != 0 || bytes.size() > most) return std::nullopt;
     }
-    return text;
+    return bytes;
 }
-/// Without its line break. Nothing if the file is empty.
-inline std::optional<std::string> first_line_of(const std::string& path) {
-    const std::string text = small_file(path).value_or(""), line = text.substr(0, text.find('\n'));
-    if (text.empty()) return std::nullopt;
+
+inline constexpr std::string_view no_small_file = "it is not a readable file of up to 64 KiB";
+
+/// The text of a file such as one with a password, without a byte-order mark; or why it has none.
+inline std::expected<std::string, std::string_view> small_file(const std::string& path) {
+    const std::optional<std::string> bytes = whole_file(path, 65'536);
+    if (!bytes) return std::unexpected(no_small_file);
+    if (bytes->starts_with("\xff\xfe") || bytes->starts_with("\xfe\xff"))
+        return std::unexpected("it is UTF-16, but must be saved as UTF-8");
+    return std::string(without_mark(*bytes));
+}
+/// Without its line break. An empty file has none.
+inline std::expected<std::string, std::string_view> first_line_of(const std::string& path) {
+    const auto text = small_file(path);
+    if (!text) return text;
+    if (text->empty()) return std::unexpected("it is empty");
+    const std::string line = text->substr(0, text->find('\n'));
     return line.ends_with('\r') ? line.substr(0, line.size() - 1) : line;
 }
 

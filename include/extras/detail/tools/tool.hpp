@@ -78,7 +78,7 @@ inline std::vector<std::string> take_option(std::vector<std::string>& words,
 /// A file whole, or the standard input for `-`. Throws std::runtime_error.
 inline std::string read_file(const std::string& path) {
     if (path == "-") return {std::istreambuf_iterator<char>(std::cin), {}};
-    if (auto text = small_file(path, std::string::npos)) return std::move(*text);
+    if (auto text = whole_file(path, std::string::npos)) return std::move(*text);
     std::error_code unknown;
     const bool is_folder = std::filesystem::is_directory(path, unknown);
     throw std::runtime_error("cannot read " + path +

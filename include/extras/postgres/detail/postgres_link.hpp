@@ -147,8 +147,10 @@ private:
     }
     bool is_prepared(char family) const { return prepared_.find(family) != std::string::npos; }
     std::string password() const {
-        if (auto line = first_line_of(password_file_)) return *line;
-        throw std::runtime_error("cannot read the password file " + password_file_);
+        const auto line = first_line_of(password_file_);
+        if (line) return *line;
+        throw std::runtime_error("cannot read the password file " + password_file_ + ": " +
+                                 std::string(line.error()));
     }
     postgres_answer concluded(postgres_answer made) const {
         if (was_wait_canceled())

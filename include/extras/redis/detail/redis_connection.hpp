@@ -186,8 +186,10 @@ private:
             if (const char* value = std::getenv(login.password_variable.c_str())) return value;
             throw redis_denied("the environment has no " + login.password_variable);
         }
-        if (auto line = first_line_of(login.password_file)) return *line;
-        throw redis_denied("cannot read a password from " + login.password_file);
+        const auto line = first_line_of(login.password_file);
+        if (line) return *line;
+        throw redis_denied("cannot read a password from " + login.password_file + ": " +
+                           std::string(line.error()));
     }
 
     redis_socket socket_;

@@ -27,9 +27,12 @@ inline std::string trimmed(std::string text) {
     text.erase(text.find_last_not_of(" \t\r\n") + 1);
     return text.erase(0, text.find_first_not_of(" \t\r\n"));
 }
-/// Empty if the file cannot be read, or has more than 64 KiB.
+/// Empty if the file cannot be read, or has more than 64 KiB. Denies one in UTF-16.
 inline std::string text_in(const std::string& file) {
-    return trimmed(small_file(file).value_or(""));
+    const auto text = small_file(file);
+    if (!text && text.error() != no_small_file)
+        deny("cannot read " + file + ": " + std::string(text.error()));
+    return trimmed(text.value_or(""));
 }
 
 using section = std::map<std::string, std::string>;
