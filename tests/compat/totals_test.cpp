@@ -39,9 +39,10 @@ void check_output(const path& folder) {
 TEST_CASE("a consumer keeps its windows, its total, and the details of a dead letter") {
     stored().for_each_copy("totals", [](const path& folder) {
         check_output(folder);
+        // The earlier letter has no details if a release before 1.0 has delivered it.
         CHECK(sinks(folder).run(
                   "SELECT record_key || ' ' || time(record_time) || ' ' || "
-                  "record_headers FROM joinery_dead_letters WHERE record_key NOT NULL") ==
+                  "record_headers FROM joinery_dead_letters ORDER BY record_time DESC LIMIT 1") ==
               R"(? 12:00:30 [["trace", "3432"]])");
     });
 }
