@@ -317,7 +317,7 @@ TEST_CASE_FIXTURE(stopped_consumer, "after seeks, a job that has never committed
     for (const char* input : {"clicks/0", "clicks/1"})
         CHECK(seek({input, "1"}) == Contains("in epoch 0; offset 0 is skipped"));
     CHECK(kept_epochs() == epochs{0});
-    CHECK(position("clicks/0") == "offset=1 last=1 digest=0 generation=0 rules=3");
+    CHECK(position("clicks/0") == "offset=1 last=1 digest=0 generation=0 rules=4");
     CHECK(!head().latest().inputs.contains("clicks/2"));
 }
 
