@@ -133,6 +133,28 @@ TEST_CASE("logs: a plain name goes on from its bookmark, however the files are n
     }
 }
 
+TEST_CASE("logs: once rotation has deleted all that was read, the files that are left are new") {
+    const log_folder in;
+    write_file(in / "a.log", "read\n");
+    log_follower job{source_of(in, {"a.log"})};
+    texts wanted{"one", "two", "three"};
+    SUBCASE("in a new job") {}
+    SUBCASE("but a job of 0.9 may have read them") {
+        job.rules = stream::job_rules::v0_6;
+        wanted = {"three"};
+    }
+    job.replays();
+    job.rest();
+    write_file(in / "a.log.2.gz", gzip("one\n"));
+    write_file(in / "a.log.1", "two\n");
+    write_file(in / "a.log", "three\n");
+    restart(job, source_of(in, {"a.log"}));
+    CHECK(job.rest() == wanted);
+    const std::string warnings = job.warnings();
+    CHECK(warnings.contains("has vanished"));
+    CHECK(warnings.contains("left out " + (in / "a.log.1").string()) == (wanted.size() == 1));
+}
+
 TEST_CASE("logs: a plain name does not take older files for the one that it reads") {
     const log_folder in;
     write_file(in / "a.log.2", "banner\n");

@@ -148,11 +148,9 @@ private:
 
     [[noreturn]] void refuse(const std::string& path, std::uint32_t from, std::uint32_t to) {
         has_refused_ = true;
-        const auto name = [&](std::uint32_t p) {
-            return "partition " + std::to_string(p) + " (" + texts_[p] + ")";
-        };
         throw stream::input_changed(printable(
-            path + " was read by " + name(from) + ", and would count again in " + name(to) +
+            path + " was read by partition " + std::to_string(from) + ", whose pattern is now " +
+            texts_[from] + ", and would count again under " + texts_[to] +
             "; put the patterns back as they were, and add new ones at the end"));
     }
 
