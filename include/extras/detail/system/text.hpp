@@ -16,6 +16,9 @@ constexpr std::string_view without_mark(std::string_view text) {
     return text.substr(text.starts_with(utf8_mark) ? utf8_mark.size() : 0);
 }
 
+/// An ASCII letter in lower case.
+constexpr char folded(char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c; }
+
 /// Calls f(character) for each one, with an empty one for a byte that is none.
 template <class F>
 void for_each_character(std::string_view text, F f) {

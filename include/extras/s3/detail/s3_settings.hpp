@@ -5,8 +5,10 @@
 
 #include "../../../storage/key_value_types.hpp"
 #include "../../detail/system/descriptors.hpp"
+#include "../../detail/system/text.hpp"
 #include "../s3_options.hpp"
 
+#include <algorithm>
 #include <cstdint>
 #include <cstdlib>
 #include <functional>
@@ -35,17 +37,32 @@ inline std::string text_in(const std::string& file) {
     return trimmed(text.value_or(""));
 }
 
+/// Without quotes around it, and without a comment that follows a blank.
+inline std::string value_in(std::string text) {
+    for (const char* comment : {" #", "\t#", " ;", "\t;"})
+        text = text.substr(0, text.find(comment));
+    text = trimmed(std::move(text));
+    const bool is_quoted = text.size() > 1 && text.front() == text.back() &&
+                           (text.front() == '"' || text.front() == '\'');
+    return is_quoted ? text.substr(1, text.size() - 2) : text;
+}
+
+/// By their names in lower case.
 using section = std::map<std::string, std::string>;
-inline section section_in(const std::string& text, const std::string& name) {
+inline section section_in(std::string text, const std::string& name) {
+    std::ranges::replace(text, '\r', '\n');
     std::istringstream lines(text);
     section found;
     bool is_ours = false;
     for (std::string line; std::getline(lines, line);) {
         line = trimmed(line);
-        if (line.starts_with('['))
+        if (line.starts_with('[')) {
             is_ours = trimmed(line.substr(1, line.find(']') - 1)) == name;
-        else if (const std::size_t equals = line.find('='); is_ours && equals != std::string::npos)
-            found[trimmed(line.substr(0, equals))] = trimmed(line.substr(equals + 1));
+        } else if (const std::size_t equals = line.find('='); is_ours && equals != line.npos) {
+            std::string key = trimmed(line.substr(0, equals));
+            std::ranges::transform(key, key.begin(), folded);
+            found[key] = value_in(line.substr(equals + 1));
+        }
     }
     return found;
 }

@@ -19,8 +19,6 @@ constexpr std::string_view without_blanks(std::string_view text) {
     return text;
 }
 
-constexpr char folded(char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c; }
-
 constexpr bool same_name(std::string_view a, std::string_view b) {
     return std::ranges::equal(without_blanks(a), without_blanks(b), {}, folded, folded);
 }
