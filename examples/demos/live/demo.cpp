@@ -54,7 +54,17 @@ std::vector<std::string> patterns_of(const std::vector<std::string>& given) {
             patterns.insert(std::filesystem::exists(each) ? pattern_of(each) : each);
         }
     }
-    return {patterns.begin(), patterns.end()};
+    // access.log* also has the files of access.log_ssl*, and no file may be in two partitions.
+    std::vector<std::string> disjoint;
+    for (const std::string& each : patterns) {
+        const auto covers = [&](const std::string& other) {
+            return other != each && other.ends_with('*') &&
+                   each.starts_with(other.substr(0, other.size() - 1)) &&
+                   each.find('/', other.size() - 1) == std::string::npos;
+        };
+        if (std::ranges::none_of(patterns, covers)) disjoint.push_back(each);
+    }
+    return disjoint;
 }
 
 // What the workers read, and how.
