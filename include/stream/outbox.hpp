@@ -209,7 +209,13 @@ private:
         if (found == slots_.end())
             throw std::logic_error("outbox: key group " + std::to_string(group) +
                                    " is not in the last restore");
-        found->second.queue.add(state_.open_epoch(), codec_.header(), entry, details);
+        auto& queue = found->second.queue;
+        auto& transaction = detail::keyed::access::core_of(state_).transaction;
+        if (!transaction.is_open())
+            return queue.add(state_.open_epoch(), codec_.header(), entry, details);
+        transaction.defer([this, &queue, row = std::string(entry), rest = std::string(details)] {
+            queue.add(state_.open_epoch(), codec_.header(), row, rest);
+        });
     }
     void note_if_due(std::uint32_t group, const slot& own) {
         if (own.is_read && own.ticket == 0 && own.queue.has_batch_until(run_.committed))

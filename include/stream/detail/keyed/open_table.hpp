@@ -108,7 +108,7 @@ public:
     /// The value for a change, and whether it is new.
     std::pair<Value&, bool> open(std::uint32_t group, const std::string& key) {
         slot& own = slot_of(group);
-        ++core_.writes;
+        before_change(group, key);
         if (cell* found = own.cells.find(key)) return {watch(*found), false};
 
         const auto erased = own.erased.extract(key);
@@ -124,7 +124,7 @@ public:
     }
     bool erase(std::uint32_t group, const std::string& key) {
         slot& own = slot_of(group);
-        ++core_.writes;
+        before_change(group, key);
         std::size_t sealed_size = 0;
         if (const cell* changed = own.cells.find(key)) {
             sealed_size = changed->sealed_size;
@@ -250,6 +250,33 @@ private:
                             : schema_.check(made->group);
         if (group >= slots_.size()) slots_.resize(std::size_t{group} + 1);
         return *(slots_[group] = std::move(made));
+    }
+
+    void before_change(std::uint32_t group, const std::string& key) {
+        ++core_.writes;
+        if (core_.transaction.is_open()) [[unlikely]]
+            save_for_undo(group, key);
+    }
+    [[gnu::noinline]] void save_for_undo(std::uint32_t group, const std::string& key) {
+        if (!core_.transaction.add_entry(group, key)) return;
+        const cell* changed = slot_of(group).cells.find(key);
+        std::optional<std::string> bytes(changed ? encoded(*changed) : find_sealed(group, key));
+        core_.transaction.on_undo(
+            [this, group, key, bytes = std::move(bytes)] { put_back(group, key, bytes); });
+    }
+    /// A value that stays keeps its address.
+    void put_back(std::uint32_t group, const std::string& key,
+                  const std::optional<std::string>& bytes) {
+        if (!bytes) {
+            erase(group, key);
+            return;
+        }
+        open(group, key);
+        slot& entries = slot_of(group);
+        cell former = decoded(entries, key, *bytes);
+        cell& present = *entries.cells.find(key);
+        present.value = std::move(former.value);
+        present.unknown = std::move(former.unknown);
     }
 
     Value& watch(cell& changed) { return growth_.watch(changed.value, changed.account); }

@@ -6,6 +6,7 @@
 #include "sweeper.hpp"
 #include "table_dropper.hpp"
 #include "table_id.hpp"
+#include "undo_log.hpp"
 
 #include <algorithm>
 #include <cstddef>
@@ -52,7 +53,12 @@ public:
     bool checks_newer_values = false; ///< see keyed_state_options
     /// The tables note in `other_group` each use of a group that is not the expected one.
     std::uint32_t expected_group = 0, other_group = 0;
+    undo_log transaction;
 
+    /// Whether the program has opened a table, beside the reserved ones.
+    bool has_program_tables() const {
+        return !tables_.empty() && tables_.begin()->first <= table_id::max_own;
+    }
     bool is_restored() const { return phase_ == phase::running; }
     /// Each epoch decodes a value again, so ending one frees nothing if a single value fills it.
     /// The value that expands most therefore counts only with its encoding and its growth.
