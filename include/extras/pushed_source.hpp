@@ -2,6 +2,7 @@
 #pragma once
 
 #include "../stream/message.hpp"
+#include "detail/runtime/consumer/owned_message.hpp"
 
 #include <algorithm>
 #include <cstddef>
@@ -61,7 +62,7 @@ public:
         if (found == queues_.end() || record.offset < found->second.next) return;
         queue& own = found->second;
         own.next = record.offset + 1;
-        const std::size_t size = own.records.emplace_back(record).size();
+        const std::size_t size = own.records.emplace_back(record).memory();
         own.bytes += size;
         bytes_ += size;
         if (client_.pause && own.bytes > max_partition_bytes && !std::exchange(own.is_paused, true))
@@ -85,14 +86,14 @@ public:
     std::optional<stream::message> poll_message(std::uint32_t partition) {
         queue& own = queues_.at(partition);
         if (std::exchange(own.is_first_polled, false)) {
-            own.bytes -= own.records.front().size();
-            bytes_ -= own.records.front().size();
+            own.bytes -= own.records.front().memory();
+            bytes_ -= own.records.front().memory();
             own.records.pop_front();
         }
         if (own.bytes <= max_partition_bytes / 2 && std::exchange(own.is_paused, false))
             client_.pause(partition, false);
         own.is_first_polled = !own.records.empty();
-        return own.is_first_polled ? std::optional(own.records.front().message) : std::nullopt;
+        return own.is_first_polled ? std::optional(own.records.front().get()) : std::nullopt;
     }
     /// Once at most.
     std::optional<std::string> poll_warning(std::uint32_t) {
@@ -129,36 +130,8 @@ private:
     static constexpr std::size_t max_partition_bytes = std::size_t{1} << 20U;
     static constexpr std::size_t max_bytes = std::size_t{16} << 20U;
 
-    /// A message whose views point into itself.
-    struct stored_message {
-        explicit stored_message(const stream::message& from)
-            : message(from), headers(from.headers.begin(), from.headers.end()) {
-            std::size_t size = from.bytes.size() + from.key.size() + from.problem.size();
-            for (const auto& [name, value] : headers) size += name.size() + value.size();
-            text.reserve(size);
-            for (std::string_view* each : {&message.bytes, &message.key, &message.problem})
-                own(*each);
-            for (auto& [name, value] : headers) {
-                own(name);
-                own(value);
-            }
-            message.headers = headers;
-        }
-        stored_message(const stored_message&) = delete;
-        stored_message& operator=(const stored_message&) = delete;
-
-        std::size_t size() const { return sizeof(*this) + text.size(); }
-        void own(std::string_view& view) {
-            text += view;
-            view = std::string_view(text).substr(text.size() - view.size());
-        }
-
-        stream::message message;
-        std::vector<stream::header> headers;
-        std::string text;
-    };
     struct queue {
-        std::deque<stored_message> records;
+        std::deque<detail::owned_message> records;
         std::uint64_t next = 0; ///< the least offset that it takes
         std::size_t bytes = 0;
         bool is_first_polled = false, is_paused = false;
