@@ -140,8 +140,9 @@ public:
     /// The high watermark at some time after the last request_end(p); nothing until the leader has
     /// answered. Does not wait.
     std::optional<std::uint64_t> poll_end(std::uint32_t p) { return watch_->poll_end(checked(p)); }
-    /// The offset of the first record with this timestamp or a later one. If there is none, and for
-    /// stream::end_of_time, it is the last stable offset, which passes no open transaction.
+    /// The last stable offset, which passes no open transaction. Waits as offset_at does.
+    std::uint64_t stable_end(std::uint32_t p) { return offset_at(p, stream::end_of_time); }
+    /// The offset of the first record with this timestamp or a later one, or else stable_end(p).
     /// Waits up to `patience`, and throws a source_failure if the leader has not told.
     std::uint64_t offset_at(std::uint32_t p, stream::timestamp time) {
         return client_->ask_offset_at(static_cast<std::int32_t>(checked(p)), time,

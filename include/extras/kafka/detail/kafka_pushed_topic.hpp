@@ -86,6 +86,7 @@ public:
         return context_.side.ask_offset_at(static_cast<std::int32_t>(p), time,
                                            context_.watch.patience());
     }
+    std::uint64_t stable_end(std::uint32_t p) const { return offset_at(p, stream::end_of_time); }
 
 private:
     /// A full batch makes the client drop what it has fetched ahead.

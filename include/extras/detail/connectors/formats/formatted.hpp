@@ -106,6 +106,8 @@ public:
         requires requires(plain& s) { s.poll_end(p); } { return source_.poll_end(p); }
     auto offset_at(std::uint32_t p, stream::timestamp time)
         requires requires(plain& s) { s.offset_at(p, time); } { return source_.offset_at(p, time); }
+    auto stable_end(std::uint32_t p)
+        requires requires(plain& s) { s.stable_end(p); } { return source_.stable_end(p); }
     auto bytes_behind(std::uint32_t p)
         requires requires(plain& s) { s.bytes_behind(p); } { return source_.bytes_behind(p); }
     auto place(std::uint32_t p, std::uint64_t offset)
