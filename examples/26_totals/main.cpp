@@ -41,8 +41,7 @@ void run(extras::host& host, auto& clicks, auto open_sink, auto write_row) {
     stream::keyed_state state;
     extras::threaded_outbox<minute_row> output(host, state, open_sink, write_row,
                                                {.shares_transactions = true});
-    const extras::consumer_options timing{
-        .delay = 5s, .idle = 10s, .idle_follows_inputs = true, .watermark_needs_two_records = true};
+    const extras::consumer_options timing{.delay = 5s, .idle = 10s};
     extras::aggregating_consumer<minute_row, totals> loop(host, state, output, timing);
     const auto counts = define_job(loop, state, output, clicks);
 

@@ -74,7 +74,10 @@ public:
     /// also comes from a handler or the sink, the epoch is discarded, and further steps recover.
     bool step(std::chrono::duration<double> timeout = {}) try {
         loop::require(checkpoints_ != nullptr, "step comes after start");
-        warn_of_writes();
+        if (writes_to(state_) != writes_)
+            throw std::logic_error(
+                "consumer: only its handlers may change a table, since no record "
+                "would replay the change after a recovery");
         for (const auto began = clock::now(); !loop_.has_exited();) {
             wakeup_->reset();
             const bool has_worked = this->run_turn(wall_time());
@@ -155,12 +158,6 @@ private:
         writes_ = writes_to(state_);
         next_report_ = {};
     }
-    void warn_of_writes() {
-        if (writes_to(state_) == writes_ || std::exchange(has_warned_of_writes_, true)) return;
-        host_.log(log_level::warning, "write_outside_handler",
-                  "a table was changed outside the handlers of its consumer: no record replays "
-                  "that change, so a recovery may drop it");
-    }
     void report(clock::time_point now) {
         next_report_ = now + report_period;
         detail::consumer_status status = loop_.status();
@@ -175,7 +172,6 @@ private:
     loop& loop_ = this->inner_loop();
     bool is_loading_ = false; ///< the topics that every worker reads, before it joins
     std::uint64_t writes_ = writes_to(state_); ///< to its tables, at the end of the last step
-    bool has_warned_of_writes_ = false;
 
     std::shared_ptr<detail::wakeup> wakeup_ = this->loop_wakeup();
     bool has_slept_briefly_ = false;

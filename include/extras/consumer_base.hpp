@@ -57,8 +57,8 @@ public:
 
     /// Adds a topic: a stream::live_source, such as kafka_source or logs, or a pushed_source. Its
     /// name is stored with the offsets. Of records with equal times, an earlier topic's comes
-    /// first. If on_record throws stream::bad_field, the record becomes a dead letter; changes made
-    /// before stay.
+    /// first. If on_record throws stream::bad_field, the record becomes a dead letter, and what
+    /// the call has changed or emitted is undone.
     template <class Source>
     void read(std::string name, Source& source,
               std::function<void(const consumer_record&)> on_record, topic_options options = {}) {
@@ -73,17 +73,8 @@ public:
     template <stream::live_source Source>
     void read_everywhere(std::string name, Source& source,
                          std::function<void(const stream::message&)> on_message) {
-        read_everywhere(std::move(name), source, std::move(on_message), broadcast_options{});
-    }
-    /// The same with options. `Options` comes first, so that `&read_everywhere<Source>` names only
-    /// the function above.
-    template <std::same_as<broadcast_options> Options = broadcast_options,
-              stream::live_source Source>
-    void read_everywhere(std::string name, Source& source,
-                         std::function<void(const stream::message&)> on_message, Options options) {
         std::unique_ptr<detail::source_port> port = detail::make_source_port(source);
-        const broadcast_options& how = options;
-        loop_->read_everywhere(std::move(name), std::move(port), std::move(on_message), how);
+        loop_->read_everywhere(std::move(name), std::move(port), std::move(on_message));
         connect(source);
     }
 
@@ -155,7 +146,7 @@ public:
     stream::timestamp watermark(std::uint32_t group) const { return loop_->watermark(group); }
     /// The clock, as of the last few milliseconds. A replay sees another time.
     stream::timestamp now() const { return loop_->now(); }
-    /// Makes the record that is being handled a dead letter.
+    /// Makes the record that is being handled a dead letter. The handler's changes stay.
     void reject(const consumer_record& record, std::string why) {
         loop_->reject(record, std::move(why));
     }

@@ -61,7 +61,6 @@ public:
           sink_keys_(std::move(from.sink_keys_)),
           clock_(from.clock_),
           is_clock_set_(from.is_clock_set_),
-          ahead_(options.ahead),
           checkpoints_(std::move(from.commit_)),
           worker_(*this, options) {}
     consumer_driver(const consumer_driver&) = delete;
@@ -87,15 +86,15 @@ public:
     void run() {
         if (!worker_.inner_loop().has_started()) start();
         if (!is_clock_set_) follow_records();
-        worker_.inner_loop().set_ahead(is_clock_set_ ? ahead_
-                                                     : stream::end_of_time.time_since_epoch());
+        worker_.inner_loop().set_test_clock(is_clock_set_);
         try {
             // A turn without work may still have ended a restore.
             for (int idle_turns = 0; idle_turns < 2 && !worker_.inner_loop().has_exited();) {
                 const std::uint64_t before = polled();
                 const bool has_worked = worker_.run_turn(now()) || polled() != before;
                 idle_turns = deliver() || has_worked ? 0 : idle_turns + 1;
-                if (const auto failure = checkpoints_.take_failure())
+                const auto failure = checkpoints_.take_failure();
+                if (failure && !worker_.inner_loop().is_undoing())
                     throw std::runtime_error(*failure);
             }
         } catch (const std::exception& failed) {
@@ -138,7 +137,8 @@ public:
     /// The clock. Until set_clock() it follows the timestamps that are pushed, as if each record
     /// came without delay, and before the first one it shows 1970.
     stream::timestamp now() const { return clock_.value_or(stream::timestamp()); }
-    /// From now on only the test moves the clock, and the option `ahead` applies.
+    /// From now on only the test moves the clock. It then limits the watermarks, and the option
+    /// `ahead` applies.
     void set_clock(stream::timestamp time) {
         is_clock_set_ = true;
         move_clock(time);
@@ -245,7 +245,6 @@ private:
 
     std::optional<stream::timestamp> clock_;
     bool is_clock_set_;
-    std::chrono::milliseconds ahead_;
     steady_time steady_now_;
 
     std::uint32_t key_groups_ = 0;

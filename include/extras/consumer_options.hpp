@@ -20,8 +20,8 @@ namespace joinery::extras {
 struct consumer_options {
     /// How far the records of one partition may be out of order.
     std::chrono::milliseconds delay{0};
-    /// Once a partition is caught up, and has had no record for so long, the clock moves its
-    /// watermark. 0: never.
+    /// Once a partition is caught up, and has had no record for so long, its watermark follows the
+    /// other inputs. With one stream and no totals it follows the clock. 0: never.
     std::chrono::milliseconds idle{0};
     /// A record further past the clock is a dead letter.
     std::chrono::milliseconds ahead = std::chrono::hours(1);
@@ -29,13 +29,9 @@ struct consumer_options {
     bool accept_loss = false;
     /// With which the source reads a new partition. Each keeps its rules for life.
     stream::job_rules rules = stream::job_rules::v0_6;
-    /// An idle partition follows the event time of the other inputs, and not the clock. So an
-    /// outage of all producers makes no record late, if they resume within `idle` of each other.
-    /// A partition that was idle before can have late records from just before the outage.
-    /// In a job without totals, it follows only the inputs of its key group.
-    bool idle_follows_inputs = false;
-    /// A watermark follows the earlier time of the last two records, so one outlier cannot move it.
-    bool watermark_needs_two_records = false;
+    /// An idle partition follows the clock in any job. Windows then close while all inputs are
+    /// quiet, but the records of a producer that lags by more than `idle` are late.
+    bool idle_follows_clock = false;
 };
 
 /// Where a topic's offsets are published for lag monitors. A recovery ignores them.
@@ -70,7 +66,7 @@ struct consumer_record : stream::message {
 enum class topic_start : std::uint8_t {
     beginning,
     end,  ///< after all committed records
-    group ///< at the offsets of topic_options::group
+    group ///< at the offsets of topic_options::group, which must have some
 };
 
 struct topic_options {
@@ -78,30 +74,16 @@ struct topic_options {
     std::function<stream::timestamp(const stream::message&)> time_of = {};
     /// It gets the offsets of all whose output is delivered, and must outlive the consumer.
     consumer_group* group = nullptr;
-    /// A new job begins at the group's offsets, and not at the beginning.
-    bool starts_at_group = false;
 
     /// Where a topic begins that the job has never read, or from which timestamp on. A partition
     /// that is added to it later begins at its beginning.
     std::variant<topic_start, stream::timestamp> starts_at = topic_start::beginning;
-    /// A start at a group that has no offset of the topic is an error, and not a warning.
-    bool requires_group_offsets = false;
 
     /// The topic holds back no timer, however seldom it changes, and its records are never late.
     bool is_table = false;
-    /// Records of other topics wait until this topic's server has confirmed its end. They then see
-    /// every record that was acknowledged before them, for a round trip's latency.
-    bool confirms_end = false;
     /// Gets the records with a null value, in place of the topic's handler. They bypass the format
-    /// and time_of, so their event time is their timestamp.
+    /// and time_of, so their event time is their timestamp. A table in a format must have it.
     std::function<void(const consumer_record&)> on_tombstone = {};
-};
-
-struct broadcast_options {
-    /// Records of other topics wait until this topic's server has confirmed its end. They then see
-    /// every message that was committed before them, for a round trip's latency. That does not
-    /// cover a message behind another producer's open transaction in its partition.
-    bool confirms_end = false;
 };
 
 } // namespace joinery::extras

@@ -54,8 +54,7 @@ public:
               {.connections = 1}),
           store_(folder / "store.db"),
           topic(std::move(input)),
-          loop(host_, state_, output_,
-               {.idle = idle, .idle_follows_inputs = true, .watermark_needs_two_records = true}) {
+          loop(host_, state_, output_, {.idle = idle}) {
         loop.read("logins", topic, [this](const auto& login) { on_login(login); },
                   {.starts_at = login_topic::start});
         loop.every(period, [this](std::uint32_t) { ++periodic_calls; });

@@ -26,12 +26,12 @@ struct rated_worker {
     std::set<std::string> known;
     consumer_worker worker;
 
-    rated_worker(consumer_job& job, const std::string& name, extras::broadcast_options options = {})
+    rated_worker(consumer_job& job, const std::string& name)
         : orders(kafka_broker_test::open(name + "-orders", false)),
           rates(kafka_broker_test::open(name + "-rates", false)),
           worker(job) {
         const auto on_rate = [this](const stream::message& rate) { known.emplace(rate.bytes); };
-        worker.loop.read_everywhere("rates", rates, on_rate, options);
+        worker.loop.read_everywhere("rates", rates, on_rate);
         worker.loop.read("orders", orders, [this](const extras::consumer_record& order) {
             const std::string currency(order.bytes);
             worker.output.emit(order.group, currency + (known.contains(currency) ? "+" : "-"));
@@ -73,12 +73,12 @@ TEST_CASE_FIXTURE(consumer_job, "Kafka: an open transaction in a broadcast topic
     bank.abort();
 }
 
-TEST_CASE_FIXTURE(consumer_job, "Kafka: with confirms_end a record sees the broadcast message "
-                                "before it, and waits for no open transaction") {
+TEST_CASE_FIXTURE(consumer_job, "Kafka: a record sees the broadcast message before it, "
+                                "and waits for no open transaction") {
     if (!extras_test::has_kafka()) return;
     kafka_producer shop(broker().address()), bank(broker().address(), {{"transactional.id", "b"}});
     for (const char* topic : {"race-orders", "race-rates"}) shop.make(topic);
-    rated_worker reader(*this, "race", {.confirms_end = true});
+    rated_worker reader(*this, "race");
     reader.worker.run_epochs(1);
 
     lines expected;

@@ -51,7 +51,7 @@ def a_join_goes_on_behind_one_transaction_after_another(topic: Topic) -> None:
 def a_record_sees_each_row_that_was_acknowledged_before_it(topic: Topic) -> None:
     table, count = topic.sibling("table"), 10
     slow = ["--slow-table", "1"] if topic.stage.client == "source" else []
-    job = Copy(topic, "--table", table.name, "--confirms-end", "1", *slow)
+    job = Copy(topic, "--table", table.name, *slow)
     rows, records = table.producer(), topic.producer()
     job.start(1)
     job.wait_for("the end of the table", lambda: job.metric("lag_offsets", "table") == 0)

@@ -30,7 +30,7 @@ def offsets_follow_delivery_and_new_partitions(topic: Topic) -> None:
 def only_a_new_job_starts_at_the_group(topic: Topic) -> None:
     old, asked = Copy(topic, name="old"), ("--starts-at-group", "1")
     topic.write(3)
-    expect(old.copy_until(3, *asked), numbers(0, 1, 2), "a new job, with an empty group")
+    expect(old.copy_until(3), numbers(0, 1, 2), "the first job")
     topic.write(2)
     expect(Copy(topic, name="new").copy_until(5, *asked), numbers(3, 4), "a new job")
     topic.write(1)
@@ -39,15 +39,14 @@ def only_a_new_job_starts_at_the_group(topic: Topic) -> None:
     expect(Copy(topic, name="plain").copy_until(6), everything, "a new job that does not ask")
 
 
-def a_group_without_offsets_is_named(topic: Topic) -> None:
-    job, group = Copy(topic, "--starts-at-group", "1"), f"the consumer group {topic.name} has no"
+def a_group_without_offsets_is_refused(topic: Topic) -> None:
+    job, group = Copy(topic), f"the consumer group {topic.name} has no"
     topic.write(1)
-    job.start(1, "--requires-group-offsets", "1")
+    job.start(1, "--starts-at-group", "1")
     job.wait_for("an exit", lambda: job.started[0].process.poll() is not None or job.written())
     expect((job.written(), job.has_logged(group)), ([], True), "the rows, and the refusal")
     job.running.clear()
-    expect(job.copy_until(1), ["0"], "the output of a job that does not require offsets")
-    expect(job.has_logged(group), True, "it has warned")
+    expect(job.copy_until(1), ["0"], "the output of the job without that start")
 
 
 def expect_start_of_added(topic: Topic, added: Topic, start: str, rows: list[str]) -> Copy:
@@ -225,7 +224,7 @@ SCENES = [
         a_recreated_topic_stops_the_input, a_topic_recreated_between_two_runs_stops_the_input,
         a_topic_recreated_under_a_frozen_worker_stops_the_input, an_added_topic_starts_at_a_time),
     Scene(only_a_new_job_starts_at_the_group),
-    Scene(a_group_without_offsets_is_named),
+    Scene(a_group_without_offsets_is_refused),
     Scene(an_added_topic_starts_at_its_group),
     Scene(deleted_records_that_were_left_out_are_no_loss, "pushed"),
     Scene(a_restarted_job_leaves_out_its_last_record, "pushed"),

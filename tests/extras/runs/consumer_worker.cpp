@@ -201,9 +201,9 @@ public:
     void run() {
         if (const std::string table = host_.argument("table", ""); !table.empty())
             read_table(table);
-        read("input", host_.argument("copy"),
-             {.starts_at_group = is_set("starts-at-group"),
-              .requires_group_offsets = is_set("requires-group-offsets")});
+        extras::topic_options input;
+        if (is_set("starts-at-group")) input.starts_at = extras::topic_start::group;
+        read("input", host_.argument("copy"), input);
         if (const std::string added = host_.argument("added", ""); !added.empty())
             read("added", added, {.starts_at = start_of_added()});
         loop_.on_timer(timers_, [this](std::uint32_t group, stream::timestamp time, const auto&) {
@@ -241,9 +241,7 @@ private:
         const auto erase = [this](const extras::consumer_record& tombstone) {
             rows_.erase(tombstone.group, std::string(tombstone.key));
         };
-        const extras::topic_options options{.is_table = is_set("is-table"),
-                                            .confirms_end = is_set("confirms-end"),
-                                            .on_tombstone = erase};
+        const extras::topic_options options{.is_table = is_set("is-table"), .on_tombstone = erase};
         if (client_) return loop_.read("table", client_->open(topic), put, options);
 
         extras::kafka_source_options reading = reading_;

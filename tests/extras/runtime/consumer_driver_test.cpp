@@ -287,21 +287,6 @@ TEST_CASE("after a failure such a topic goes on, or if it is another one, begins
     }
 }
 
-TEST_CASE("a pointer to read_everywhere takes three arguments") {
-    using handler = std::function<void(const stream::message&)>;
-    using base = extras::consumer_base<>;
-    const auto deduced = &base::read_everywhere<unreliable_topic>;
-    void (base::* const typed)(std::string, unreliable_topic&, handler) = &base::read_everywhere;
-    CHECK(deduced == typed);
-
-    unreliable_topic rules{{"a", "b"}};
-    counter job;
-    std::string seen;
-    (job.loop.*deduced)("rules", rules, [&](const stream::message& rule) { seen += rule.bytes; });
-    job.test.run();
-    CHECK(seen == "ab");
-}
-
 TEST_CASE("the log says why such a topic does not load") {
     unreliable_topic rules{.records = {}, .is_confirmed = false, .warning = "no file matches"};
     counter job;

@@ -98,10 +98,11 @@ TEST_CASE_FIXTURE(consumer_job, "a state that is full after a few records warns 
 
 TEST_CASE_FIXTURE(consumer_job, "records, dead letters, lag and watermark are on /metrics") {
     struct topic_with_end : topic {
-        std::optional<std::uint64_t> end_offset(std::uint32_t) const { return 10; }
+        std::optional<std::uint64_t> end_offset(std::uint32_t) const { return 18; }
     } source;
     source.is_confirmed = false;
-    source.all[0].records = {{1000, "a"}, {2000, "bad"}, {3500, "bad"}};
+    source.all[0].records = {{2000, "a"}, {2500, "bad"}, {3500, "bad"}};
+    source.all[0].records.resize(11, {3500, "b"});
     consumer_worker one(*this);
     one.loop.read("clicks", source, [](const extras::consumer_record& click) {
         if (click.bytes == "bad") throw stream::bad_field("no amount");
@@ -109,7 +110,7 @@ TEST_CASE_FIXTURE(consumer_job, "records, dead letters, lag and watermark are on
     one.start();
     const std::string input =
         "{node=\"" + one.host.identity().name + R"(",topic="clicks",partition="0")";
-    CHECK(one.shows("/metrics", "joinery_job_records_total" + input + "} 3\n"));
+    CHECK(one.shows("/metrics", "joinery_job_records_total" + input + "} 11\n"));
     CHECK(one.shows("/metrics", "joinery_job_dead_letters_total" + input + ",reason=\"bad\"} 2\n"));
     CHECK(one.shows("/metrics", "joinery_job_lag_offsets" + input + "} 7\n"));
     CHECK(one.shows("/metrics", "joinery_job_watermark_seconds" + input + "} 3.500\n"));
@@ -163,18 +164,47 @@ TEST_CASE_FIXTURE(consumer_job, "an operator can make single records dead letter
     ::unsetenv("JOINERY_CONSUMER_REJECT");
 }
 
-TEST_CASE_FIXTURE(consumer_job, "a table that is changed between steps draws a warning") {
+TEST_CASE_FIXTURE(consumer_job, "topics that grow apart are a problem until they match again") {
+    consumer_worker one(*this);
+    one.loop.read("profiles", profiles, one.counter(), {.is_table = true});
+    one.count_clicks();
+    one.run_epochs(1);
+    clicks.all.push_back({{{1, "a"}}});
+    CHECK(one.shows("/status", "profiles has 1 partitions and clicks has 2"));
+    CHECK(one.delivers({"a1"}));
+    profiles.all.emplace_back();
+    CHECK(one.shows("/status", R"("problems": [])"));
+}
+
+TEST_CASE_FIXTURE(consumer_job, "a job keeps up with bad records whose handler has changed state") {
+    lines expected;
+    for (int count = 1; count <= 1000; ++count) {
+        clicks.all[0].records.insert(clicks.all[0].records.end(), {{1, "a"}, {1, "bad"}});
+        expected.push_back("a" + std::to_string(count));
+    }
+    consumer_worker one(*this);
+    one.loop.read("clicks", clicks, [count = one.counter()](const extras::consumer_record& click) {
+        count(click);
+        if (click.bytes == "bad") click.text("missing");
+    });
+    one.start();
+    CHECK(one.delivers(expected));
+    CHECK(one.reaches([&] { return letters().size() == 1000; }));
+    CHECK(logs("handler_undone", "offset 1 of the input clicks/0"));
+}
+
+TEST_CASE_FIXTURE(consumer_job, "a table that is changed between steps is refused and restored") {
     clicks.all[0].records = {{1, "a"}};
     consumer_worker one(*this);
     one.count_clicks();
     REQUIRE(one.delivers({"a1"}));
     CHECK(one.counts.find(0, "a") == 1);
     one.run_epochs(2);
-    CHECK_FALSE(has_logged("write_outside_handler"));
     CHECK_THROWS_WITH(one.output.send(0, "outside"), doctest::Contains("only the handlers"));
     one.counts.put(0, "a", 5);
-    one.loop.step();
-    CHECK(logs("write_outside_handler", "a recovery may drop it"));
+    CHECK_THROWS_WITH(one.loop.step(), doctest::Contains("only its handlers may change a table"));
+    clicks.all[0].records.emplace_back(2, "a");
+    CHECK(one.delivers({"a1", "a2"}));
 }
 
 TEST_CASE_FIXTURE(consumer_job, "an idle consumer carries out the drop of a table") {
@@ -197,7 +227,6 @@ TEST_CASE_FIXTURE(consumer_job, "an idle consumer carries out the drop of a tabl
     REQUIRE(newer.reaches([&] { return newer.state.is_dropped(3); }));
     CHECK(newer.handled == 0);
     CHECK(newer.state.live_bytes() < 1000);
-    CHECK_FALSE(has_logged("write_outside_handler"));
 }
 
 TEST_CASE_FIXTURE(consumer_job, "an idle consumer sleeps until its source wakes it") {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Sources whose offset_at does not know that end_of_time means the partition's end.
+// Sources without stable_end, whose offset_at cannot search for any time.
 #include "driver_job.hpp"
 
 #include <functional>
@@ -40,12 +40,17 @@ struct database_table {
 };
 
 timestamp refuse_far_times(timestamp time) {
-    if (time == stream::end_of_time) throw stream::source_failure("timestamp out of range");
+    if (time > noon + std::chrono::years(10))
+        throw stream::source_failure("timestamp out of range");
     return time;
 }
-/// In nanoseconds, end_of_time overflows to exactly 1970.
-timestamp overflow_far_times(timestamp time) {
-    return time == stream::end_of_time ? timestamp() : time;
+timestamp overflow_seconds(timestamp time) {
+    return timestamp(seconds(static_cast<std::int32_t>(time.time_since_epoch() / 1s)));
+}
+/// Here end_of_time overflows to exactly 1970.
+timestamp overflow_nanoseconds(timestamp time) {
+    const auto count = static_cast<std::uint64_t>(time.time_since_epoch().count()) * 1'000'000;
+    return timestamp(std::chrono::milliseconds(static_cast<std::int64_t>(count) / 1'000'000));
 }
 
 /// Emits the last price for each order.
@@ -72,7 +77,7 @@ struct priced_orders {
 };
 
 TEST_CASE("handlers wait for a broadcast topic whose source cannot search for the end of time") {
-    for (const auto convert : {overflow_far_times, refuse_far_times}) {
+    for (const auto convert : {overflow_seconds, overflow_nanoseconds, refuse_far_times}) {
         for (const std::uint64_t read_rows : {0U, 12U}) {
             CAPTURE(read_rows);
             priced_orders job({.rows = read_rows, .convert = convert});
@@ -100,12 +105,12 @@ TEST_CASE("after a failed search for a broadcast topic's stable end, the worker 
     CHECK(job.test.rows() == lines{"14"});
 }
 
-lines read_from(seconds start, database_table source) {
+lines read_from(decltype(extras::topic_options::starts_at) start, database_table source) {
     extras::consumer_driver<std::string> test;
     const auto emit = [&](const consumer_record& row) {
         test.output().emit(row.group, std::string(row.bytes));
     };
-    test.loop().read("rows", source, emit, {.starts_at = noon + start});
+    test.loop().read("rows", source, emit, {.starts_at = start});
     test.set_clock(noon + 1h);
     test.commit(); // of the start, which comes before any record
     test.commit();
@@ -113,8 +118,13 @@ lines read_from(seconds start, database_table source) {
 }
 
 TEST_CASE("an input starts at a time, although its source cannot search for the end of time") {
-    for (const auto convert : {overflow_far_times, refuse_far_times})
-        CHECK(read_from(7s, {.convert = convert}) == lines{"7", "8", "9"});
+    for (const auto convert : {overflow_seconds, overflow_nanoseconds, refuse_far_times})
+        CHECK(read_from(noon + 7s, {.convert = convert}) == lines{"7", "8", "9"});
+}
+
+TEST_CASE("a start at the end skips all old records, although the source overflows on far times") {
+    for (const auto convert : {overflow_seconds, overflow_nanoseconds})
+        CHECK(read_from(extras::topic_start::end, {.convert = convert}).empty());
 }
 
 TEST_CASE("a source that fails in the middle of a start is not taken for such a source") {
@@ -122,7 +132,7 @@ TEST_CASE("a source that fails in the middle of a start is not taken for such a 
         if (++calls > 1) throw stream::source_failure("the server is away");
         return time;
     };
-    CHECK_THROWS_WITH(read_from(7s, {.convert = fail_after_first}), "the server is away");
+    CHECK_THROWS_WITH(read_from(noon + 7s, {.convert = fail_after_first}), "the server is away");
 }
 
 } // namespace

@@ -45,6 +45,7 @@ TEST_CASE_FIXTURE(
     clicks.all[0].records = {{10, "a"}};
     profiles.is_confirmed = false;
     timing.idle = 50ms;
+    timing.idle_follows_clock = true;
     consumer_worker one(*this);
     one.loop.read("profiles", profiles, one.counter());
     one.loop.read("clicks", clicks, [&](const extras::consumer_record& click) {
@@ -158,7 +159,7 @@ TEST_CASE_FIXTURE(consumer_job, "only a new job starts at the group's offsets") 
     for (const lines& expected : {lines{"b1", "c1"}, lines{"b1", "c1", "c2"}}) {
         group.offsets[0] = 1;
         consumer_worker one(*this);
-        one.count_clicks({.group = &group, .starts_at_group = true});
+        one.count_clicks({.group = &group, .starts_at = extras::topic_start::group});
         CHECK(one.delivers(expected));
         one.stop();
         CHECK(group.offsets[0] == clicks.all[0].records.size());

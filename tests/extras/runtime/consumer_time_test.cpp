@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-// Periods, quiet partitions, outages and wrong clocks.
+// Periods, quiet partitions, outages and clocks that have stopped.
 #include "windowed_job.hpp"
+
+#include <random>
 
 namespace driver_test {
 namespace {
@@ -138,10 +140,8 @@ TEST_CASE("an input with only tombstones becomes idle, and without that option i
 TEST_CASE("an empty or sparse partition raises no alarm while idle moves it") {
     for (const bool follows : {false, true}) {
         for (const seconds gap : {100s, 1000s}) {
-            windowed_job job({.timing = {.delay = 5s,
-                                         .idle = 70s,
-                                         .idle_follows_inputs = follows,
-                                         .watermark_needs_two_records = follows}});
+            windowed_job job(
+                {.timing = {.delay = 5s, .idle = 70s, .idle_follows_clock = !follows}});
             job.test.set_clock(noon + 5s);
             job.run_for(10min, 5s, [&](seconds now) {
                 job.click(0, now);
@@ -155,7 +155,7 @@ TEST_CASE("an empty or sparse partition raises no alarm while idle moves it") {
 
 TEST_CASE("the wait of an idle input goes on in the next generation") {
     for (const bool follows : {false, true}) {
-        windowed_job job({.timing = {.idle = 10min, .idle_follows_inputs = follows}});
+        windowed_job job({.timing = {.idle = 10min, .idle_follows_clock = !follows}});
         job.test.set_clock(noon);
         job.run_for(1h, 30s, [&](seconds now) {
             if (now % 9min == 0s) job.test.crash();
@@ -176,11 +176,10 @@ TEST_CASE("a restore does not make an input idle whose producer lags") {
     CHECK(job.test.dead_letters().empty());
 }
 
-constexpr extras::consumer_options robust_timing{
-    .idle = 10s, .idle_follows_inputs = true, .watermark_needs_two_records = true};
+constexpr extras::consumer_options with_idle{.idle = 10s};
 
 TEST_CASE("an outage of all inputs makes no record late, although one resumes before the others") {
-    windowed_job job({.partitions = 3, .timing = robust_timing}); // the last one is empty
+    windowed_job job({.partitions = 3, .timing = with_idle}); // the last one is empty
     job.test.set_clock(noon);
     // The producer of partition 1 lags by two minutes, and stops a little earlier.
     job.run_for(100s, 1s, [&](seconds now) {
@@ -201,7 +200,7 @@ TEST_CASE("an outage of all inputs makes no record late, although one resumes be
 }
 
 TEST_CASE("a commit that takes longer than idle does not make an outage look like progress") {
-    windowed_job job({.timing = robust_timing});
+    windowed_job job({.timing = with_idle});
     job.test.set_clock(noon);
     job.click_everywhere(-1s);
     for (const seconds time : {0s, 1s}) job.click(1, time);
@@ -215,7 +214,7 @@ TEST_CASE("a commit that takes longer than idle does not make an outage look lik
 }
 
 TEST_CASE("an empty partition follows a backlog that the first epoch has read") {
-    windowed_job job({.timing = robust_timing});
+    windowed_job job({.timing = with_idle});
     job.test.set_clock(noon + 1h);
     for (seconds time = 0s; time < 5min; time += 10s) job.click(0, time);
     job.run_for(30s, 1s, [](seconds) {});
@@ -223,17 +222,17 @@ TEST_CASE("an empty partition follows a backlog that the first epoch has read") 
 }
 
 TEST_CASE("an empty partition raises no alarm if the others seldom have a record") {
-    windowed_job job({.timing = robust_timing});
+    windowed_job job({.timing = with_idle});
     job.test.set_clock(noon);
     job.run_for(10min, 2s, [&](seconds now) {
         if (now % 2min == 0s) job.click(0, now);
     });
-    CHECK(job.test.rows().size() == 3);
+    CHECK(job.test.rows().size() == 4);
     CHECK(logged(job.test, "windows_waiting") == "");
 }
 
 TEST_CASE("windows wait without an alarm while all inputs are quiet, and come with new records") {
-    windowed_job job({.timing = robust_timing});
+    windowed_job job({.timing = with_idle});
     job.test.set_clock(noon);
     // The traffic ends when only one partition has passed the end of the window.
     job.run_for(65s, 1s, [&](seconds now) { job.click(now < 59s && now % 2s == 0s ? 1 : 0, now); });
@@ -246,7 +245,7 @@ TEST_CASE("windows wait without an alarm while all inputs are quiet, and come wi
 
 TEST_CASE("while all inputs are quiet, one that is not caught up is still named") {
     unreliable_topic behind{.records = {}, .is_confirmed = false};
-    windowed_job job({.timing = robust_timing});
+    windowed_job job({.timing = with_idle});
     job.loop.read("behind", behind, [](const consumer_record&) {});
     job.test.set_clock(noon + 1min);
     for (const seconds time : {0s, 60s, 61s}) job.click(1, time);
@@ -255,7 +254,7 @@ TEST_CASE("while all inputs are quiet, one that is not caught up is still named"
 }
 
 TEST_CASE("an input whose clock stops is named, if an idle one has nothing else to follow") {
-    windowed_job job({.timing = robust_timing});
+    windowed_job job({.timing = with_idle});
     job.test.set_clock(noon);
     job.run_for(59s, 1s, [&](seconds now) { job.click_everywhere(now); });
     job.run_for(3min, 1s, [&](seconds now) { job.click(0, std::min(now, 62s)); });
@@ -265,18 +264,37 @@ TEST_CASE("an input whose clock stops is named, if an idle one has nothing else 
           "1767268862000 ms since 1970, so idle inputs have nothing to follow\n");
 }
 
-TEST_CASE("an input is named if no two records in a row have a good time") {
-    windowed_job job({.timing = robust_timing});
-    job.test.set_clock(noon);
-    job.run_for(3min, 2s, [&](seconds now) {
-        job.clicks.push(1, {.timestamp = timestamp()});
-        job.click_everywhere(now);
-    });
-    CHECK(logged(job.test, "windows_waiting").find("clicks/1, whose") != std::string::npos);
+TEST_CASE("few records on many partitions raise no alarm, and no record is late") {
+    for (const std::uint32_t mean_pause : {3U, 20U, 90U}) {
+        CAPTURE(mean_pause);
+        windowed_job job({.partitions = 12, .timing = {.delay = 5s, .idle = 10s}});
+        std::mt19937 random(mean_pause);
+        job.test.set_clock(noon);
+        job.run_for(20min, 1s, [&](seconds now) {
+            if (random() % mean_pause == 0) job.click(random() % 12, now - seconds(random() % 5));
+        });
+        CHECK(logged(job.test, "windows_waiting") == "");
+        CHECK(job.test.dead_letters().empty());
+        CHECK(job.test.rows().size() >= 6);
+    }
+}
+
+TEST_CASE("producers that pause and then send what they have buffered lose nothing") {
+    for (const std::uint32_t partitions : {1U, 2U}) {
+        windowed_job job({.partitions = partitions, .timing = {.delay = 5s, .idle = 10s}});
+        job.test.set_clock(noon);
+        seconds sent = 0s;
+        job.run_for(7min, 1s, [&](seconds now) {
+            if (now > 1min && now < 6min) return;
+            for (; sent < now; ++sent) job.click(std::uint32_t(sent.count()) % partitions, sent);
+        });
+        CHECK(job.test.dead_letters().empty());
+        CHECK(job.test.rows().size() == 6);
+    }
 }
 
 TEST_CASE("a sparse partition follows the other inputs, however far all are behind the clock") {
-    windowed_job job({.timing = robust_timing});
+    windowed_job job({.timing = with_idle});
     job.test.set_clock(noon);
     job.run_for(10min, 3s, [&](seconds now) {
         job.click(0, now - 2min);
@@ -287,7 +305,7 @@ TEST_CASE("a sparse partition follows the other inputs, however far all are behi
 }
 
 TEST_CASE("without totals, an idle input follows the other inputs of its key group") {
-    extras::consumer_driver<std::string> test({.idle = 10s, .idle_follows_inputs = true});
+    extras::consumer_driver<std::string> test(with_idle);
     auto& clicks = test.topic(1);
     test.loop().read("clicks", clicks, [](const consumer_record&) {});
     test.loop().read("returns", test.topic(1), [](const consumer_record&) {});
@@ -298,42 +316,25 @@ TEST_CASE("without totals, an idle input follows the other inputs of its key gro
     test.advance_clock(10min);
     CHECK(test.loop().watermark(0) == noon - 1h);
 
-    CHECK_THROWS_AS(extras::consumer_driver<std::string>({.idle_follows_inputs = true}),
+    CHECK_THROWS_AS(extras::consumer_driver<std::string>({.idle_follows_clock = true}),
                     std::invalid_argument);
 }
 
-TEST_CASE("single outliers do not move the watermark, not even when they are read again") {
-    windowed_job job({.partitions = 1, .timing = robust_timing});
-    job.test.set_clock(noon + 24h);
-    for (seconds time = 0s; time < 150s; time += 10s) {
-        job.click(0, time);
-        job.commit();
-        job.click(0, 24h);
-        job.test.run();
-        job.test.crash();
-    }
-    job.commit();
-    CHECK(job.test.dead_letters().empty());
-    CHECK(job.loop.watermark(0) == noon + 140s);
-}
-
-TEST_CASE("the second record after a real gap moves the watermark, also after a restore") {
-    windowed_job job({.partitions = 1, .timing = robust_timing});
-    job.click(0, 0s);
-    job.click(0, 48h);
-    CHECK(job.commit().empty());
-    job.test.crash();
-    job.click(0, 49h);
-    CHECK(job.commit() == lines{"0:1/1"});
-    CHECK(job.loop.watermark(0) == noon + 48h);
+TEST_CASE("with one stream and no totals, an idle input follows the clock") {
+    extras::consumer_driver<std::string> test(with_idle);
+    test.loop().read("clicks", test.topic(2), [](const consumer_record&) {});
+    test.loop().read("profiles", test.topic(2), [](const consumer_record&) {}, {.is_table = true});
+    test.set_clock(noon);
+    test.advance_clock(1min);
+    CHECK(test.loop().watermark(0) == noon + 50s);
 }
 
 /// Its search by time ends at the first offset, as Kafka's does at the marker of a transaction.
 struct topic_with_markers : extras::test_topic {
-    std::uint64_t offset_at(std::uint32_t p, timestamp time) {
-        if (time == stream::end_of_time && std::exchange(fails_once, false))
-            throw stream::source_failure("timed out");
-        return time == stream::end_of_time ? test_topic::offset_at(p, time) : 0;
+    static std::uint64_t offset_at(std::uint32_t, timestamp) { return 0; }
+    std::uint64_t stable_end(std::uint32_t p) {
+        if (std::exchange(fails_once, false)) throw stream::source_failure("timed out");
+        return end_offset(p).value();
     }
     std::optional<stream::message> poll_message(std::uint32_t p) {
         return polled_offset(p) < readable ? test_topic::poll_message(p) : std::nullopt;

@@ -142,7 +142,7 @@ TEST_CASE_FIXTURE(consumer_job, "a key group with only a table keeps its waterma
     CHECK(rows() == lines{"p1", "q1"});
 }
 
-TEST_CASE_FIXTURE(consumer_job, "an added topic starts at the group only with starts_at") {
+TEST_CASE_FIXTURE(consumer_job, "an added topic starts at the group") {
     {
         consumer_worker first(*this);
         first.count_clicks();
@@ -153,19 +153,10 @@ TEST_CASE_FIXTURE(consumer_job, "an added topic starts at the group only with st
     offsets_of_group group;
     group.offsets[0] = 1;
     consumer_worker next(*this);
-    SUBCASE("starts_at") {
-        next.loop.read("profiles", profiles, next.counter(),
-                       {.group = &group, .starts_at = topic_start::group});
-        next.count_clicks();
-        CHECK(next.delivers({"new1"}));
-    }
-    SUBCASE("starts_at_group") {
-        next.loop.read("profiles", profiles, next.counter(),
-                       {.group = &group, .starts_at_group = true});
-        next.count_clicks();
-        CHECK(next.delivers({"old1", "new1"}));
-        CHECK(logs("start_ignored", "profiles/0 starts at its beginning"));
-    }
+    next.loop.read("profiles", profiles, next.counter(),
+                   {.group = &group, .starts_at = topic_start::group});
+    next.count_clicks();
+    CHECK(next.delivers({"new1"}));
 }
 
 TEST_CASE_FIXTURE(consumer_job, "starts_at skips nothing of a topic that the job already reads") {
@@ -185,19 +176,13 @@ TEST_CASE_FIXTURE(consumer_job, "starts_at skips nothing of a topic that the job
     run(topic_start::end, {"a1", "b1"});
 }
 
-TEST_CASE_FIXTURE(consumer_job, "a group without offsets draws a warning, or is refused") {
+TEST_CASE_FIXTURE(consumer_job, "a group without any offset of the topic is refused") {
     clicks.all[0].records = {{1, "a"}};
     clicks.all.emplace_back();
     offsets_of_group group;
-    extras::topic_options at_group{.group = &group, .starts_at_group = true};
+    extras::topic_options at_group{.group = &group, .starts_at = topic_start::group};
     consumer_worker one(*this);
-    SUBCASE("by default") {
-        one.count_clicks(at_group);
-        CHECK(one.delivers({"a1"}));
-        CHECK(logs("group_has_no_offsets", "group has no offset of clicks/0, clicks/1"));
-    }
-    at_group.requires_group_offsets = true;
-    SUBCASE("with requires_group_offsets") {
+    SUBCASE("without offsets") {
         one.count_clicks(at_group);
         CHECK_THROWS_WITH(one.delivers({"a1"}), Contains("group has no offsets of clicks"));
     }
@@ -205,6 +190,7 @@ TEST_CASE_FIXTURE(consumer_job, "a group without offsets draws a warning, or is 
         group.offsets[1] = 0;
         one.count_clicks(at_group);
         CHECK(one.delivers({"a1"}));
+        CHECK(logs("group_has_no_offsets", "group has no offset of clicks/0,"));
     }
 }
 
@@ -231,7 +217,8 @@ TEST_CASE_FIXTURE(consumer_job, "records that come between a poll and a barrier 
     offsets_of_group group;
     group.offsets[0] = 1;
     consumer_worker one(*this);
-    one.loop.read("clicks", source, one.counter(), {.group = &group, .starts_at_group = true});
+    one.loop.read("clicks", source, one.counter(),
+                  {.group = &group, .starts_at = topic_start::group});
     one.start();
     one.run_epochs(3);
     REQUIRE(eventually([&] { return one.loop.checkpoints().status().open_epoch != 0; }));
@@ -317,8 +304,6 @@ TEST_CASE_FIXTURE(consumer_job, "options that the source cannot serve are refuse
     CHECK_THROWS_WITH(read({.starts_at = topic_start::end}), Contains("offset_at"));
     CHECK_THROWS_WITH(read({.starts_at = timestamp()}), Contains("offset_at"));
     CHECK_THROWS_WITH(read({.starts_at = topic_start::group}), Contains("needs a group"));
-    CHECK_THROWS_WITH(read({.requires_group_offsets = true}), Contains("a start at the group"));
-    CHECK_THROWS_WITH(read({.confirms_end = true}), Contains("request_end"));
 }
 
 } // namespace consumer_topics_test

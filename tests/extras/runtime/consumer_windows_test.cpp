@@ -125,7 +125,7 @@ TEST_CASE("a timer may add to the window of its own time, however far the waterm
 
 TEST_CASE("a quiet partition holds up the windows and is named, unless it is idle") {
     for (const std::chrono::seconds idle : {0s, 10s}) {
-        windowed_job job({.timing = {.idle = idle}});
+        windowed_job job({.timing = {.idle = idle, .idle_follows_clock = idle != 0s}});
         job.click_everywhere(0s);
         job.commit();
         job.click(0, 75s);

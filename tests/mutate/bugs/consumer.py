@@ -9,14 +9,18 @@ BUGS: dict[str, list[Edit]] = {
     "period_starts_at_restore": instead(
         "periodic_timer.hpp", "stored.value_or(this_period())", "this_period()"),
     "idle_wait_starts_at_restore": before(
-        TIME, "if (!options().idle_follows_inputs) return;", "last_record_ = context_.now; return;"),
+        TIME, "if (!context_.idle_follows_inputs) return;", "last_record_ = context_.now; return;"),
     "idle_follows_clock": before(
-        TIME, "if (!options().idle_follows_inputs) latest_",
+        TIME, "if (!context_.idle_follows_inputs) latest_",
         "latest_ = (std::max)(latest_, context_.wall - options().idle);"),
     "first_to_resume_is_followed": instead(
         TIME, "context_.now >= candidate_since_ + options().idle", "true"),
-    "outlier_moves_watermark": instead(
-        "consumer_input.hpp", "context_.options.watermark_needs_two_records", "false"),
+    "outlier_moves_watermark": instead("outlier_check.hpp", "4 * late >= votes", "false"),
+    "watermark_passes_clock": instead(TIME, "time <= context_.present + tolerance", "true"),
+    "bad_record_keeps_changes": instead("handler_undo.hpp", "transaction.undo();",
+                                        "transaction.keep();"),
+    "table_end_unconfirmed": instead("merge_wait.hpp", "!other.topic().source->can_confirm_end()",
+                                     "true"),
     "stuck_clock_unnamed": instead("window_watch.hpp", "has_stuck_time(*input, *end)", "false"),
     "restore_awaits_transaction": instead("broadcast_topic.hpp", "input.end && input.is_loaded",
                                           "false"),

@@ -56,6 +56,9 @@ private:
         const millis restored = link_.commits.generation_starts.at(state_.generation());
         expect(row.source == window || has_rates_before(restored),
                "a handler runs before the rates have caught up");
+        if (row.source == clicks)
+            expect(has_rates_before(job_.log_of({clicks, group}).entries.at(row.offset).written),
+                   "a click misses a rate that was written before it");
         aggregated_call& result = row.aggregated.emplace();
         result.rates = rates_;
         if (row.source > timer) return;
@@ -85,7 +88,10 @@ private:
     void on_join() override {
         expect(has_rates_before(started_), "a worker may join before it has read the rates");
     }
-    void before_turns() override { rates_source_.fetch_limit = handicap.fetch_limit; }
+    void before_turns() override {
+        rates_source_.fetch_limit = handicap.fetch_limit;
+        rates_source_.is_cut_off = handicap.is_cut_off;
+    }
     void after_turns() override {
         if (on_.now() < next_query_) return;
         next_query_ = on_.now() + on_.between(0ms, query_period);

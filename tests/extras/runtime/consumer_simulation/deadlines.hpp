@@ -18,18 +18,14 @@ inline millis closing_time(world& w, const producers& writers, input_id input, s
     const bool has_transactions = input.first == profiles && writers.transaction_time != 0ms;
     millis time = forever;
     // A record that is written two delays after the end passes it, however early its time is.
-    if (timing.idle != 0ms && !timing.idle_follows_inputs && !has_transactions)
+    if (timing.idle != 0ms && timing.idle_follows_clock && !has_transactions)
         time = millis(end) - start_of_run + 2 * timing.delay + timing.idle;
 
     const partition_log& log = w.around.log_of(input);
-    bool has_previous_passed = false;
     for (std::uint64_t offset = 0; offset < log.stable_end(); ++offset) {
         const log_entry& entry = log.entries[offset];
         if (!entry.is_record || w.sink.is_lost(input, offset)) continue;
-        const bool has_passed = entry.time - timing.delay.count() >= end;
-        if (has_passed && (has_previous_passed || !timing.watermark_needs_two_records))
-            return std::min(time, entry.committed);
-        has_previous_passed = has_passed;
+        if (entry.time - timing.delay.count() >= end) return std::min(time, entry.committed);
     }
     return time;
 }
@@ -61,7 +57,7 @@ inline bool are_windows_on_time(world& w, const producers& writers, millis bound
         return w.now() <= last + bound;
     }
     millis timeout = std::chrono::ceil<millis>(stream::detail::epoch_timeout_of(w.options));
-    if (w.around.timing.idle_follows_inputs) {
+    if (w.around.timing.idle != 0ms && !w.around.timing.idle_follows_clock) {
         if (are_streams_quiet(w, w.around.timing.idle)) return true;
         timeout += 4 * w.around.timing.idle;
     }

@@ -18,6 +18,7 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <string_view>
 #include <utility>
 
 namespace consumer_simulation {
@@ -69,8 +70,7 @@ struct job {
     millis window_size = 1s;
     /// The room that the consumer takes the head to have for a summary, if not the usual.
     std::optional<std::size_t> summary_bytes;
-    bool has_table = false; ///< the option is_table for the profiles
-    bool confirms_end = false;
+    bool has_table = false;           ///< the option is_table for the profiles
     std::size_t first_partitions = 0; ///< further ones were added while the job ran
 
     millis copy_time{0}; ///< to play one run of a journal into a copy
@@ -79,6 +79,7 @@ struct job {
     millis call_time{0};
     bool throws_once = false;
     std::optional<std::pair<input_id, std::uint64_t>> poison;
+    std::optional<std::int64_t> outlier_time; ///< of a click
 
     /// By partition, the least offset of "audit" that a handler has got, committed or not.
     std::map<std::uint32_t, std::uint64_t> first_audited;
@@ -108,6 +109,8 @@ struct job {
     }
 };
 
+/// The handler throws bad_field for a click with this value, after it has changed all it can.
+inline constexpr std::string_view malformed = "malformed";
 /// The handler rejects such a record, after it has emitted its row.
 inline bool is_bad(std::int64_t time) { return time % 50 == 0; }
 

@@ -42,6 +42,7 @@ public:
         note_visible(epoch);
     }
 
+    bool has_commit() const { return epoch_ != 0; }
     /// The epoch of the savepoint that a rollback will go to.
     std::optional<std::uint64_t> savepoint() const {
         return saved_ ? std::optional(saved_->first) : std::nullopt;

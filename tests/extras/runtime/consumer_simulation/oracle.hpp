@@ -82,7 +82,7 @@ private:
         std::map<std::string, std::string> profiles;
         std::map<std::string, session> sessions;
         std::set<std::pair<std::int64_t, std::string>> timers;
-        std::int64_t last_timer = 0, last_click = 0;
+        std::int64_t last_timer = 0;
     };
 
     /// The partitions of "audit" that existed at first begin where the first handler was called.
@@ -103,10 +103,12 @@ private:
         const auto input = std::ranges::find_if(inputs, is_its);
         expect(input != inputs.end(), "a dead letter names no input");
         const partition_log& log = job_.log_of(*input);
-        if (letter.reason == stream::dead_reason::bad) {
+        if (letter.reason == stream::dead_reason::bad ||
+            letter.reason == stream::dead_reason::late) {
             const log_entry& record = log.entries.at(letter.offset);
             expect(letter.bytes == record.value && letter.key == record.key,
                    "a dead letter lacks a part of its record");
+            if (record.value == malformed) return on_malformed(*input, letter.offset);
             expect(rowless_letters_.emplace(*input, letter.offset).second, "a dead letter repeats");
             ++on_.seen["dead letter"];
             return;
@@ -118,6 +120,11 @@ private:
         for (std::uint64_t offset = letter.offset; offset <= last; ++offset)
             lost_.emplace(*input, offset);
         ++on_.seen["accepted loss"];
+    }
+    void on_malformed(input_id input, std::uint64_t offset) {
+        expect(lost_.emplace(input, offset).second || commits_.rollback_generation != 0,
+               "a dead letter repeats");
+        ++on_.seen["malformed click"];
     }
     /// A rollback repeats rows, and a worker may still deliver those that it has undone.
     void on_obsolete_row(std::uint32_t id, const call& row) {
@@ -163,19 +170,15 @@ private:
     /// An earlier profile comes first if the worker could know of it, even in an open transaction.
     void check_merge(std::uint32_t id, const log_entry& click) {
         if (id >= job_.first_partitions) return; // the job may have got the clicks first
+        if (click.time == job_.outlier_time) return;
         const log_entry* profile = next_record({profiles, id});
-        const millis staleness = job_.confirms_end ? 0ms : fetch_period;
-        expect(profile == nullptr || profile->time > click.time ||
-                   profile->written + staleness > click.written,
+        expect(profile == nullptr || profile->time > click.time || profile->written > click.written,
                "a click misses an earlier profile");
     }
     void on_click(group& its, const log_entry& click, const call& row) const {
         expect(click.time >= its.last_timer || row.is_late, "a timer has fired early");
-        const std::int64_t previous = std::exchange(its.last_click, click.time);
-        const std::int64_t reached =
-            job_.timing.watermark_needs_two_records ? std::min(previous, click.time) : click.time;
-        if (job_.has_table && !its.timers.empty())
-            expect(its.timers.begin()->first > reached - job_.timing.delay.count(),
+        if (job_.has_table && !its.timers.empty() && click.time != job_.outlier_time)
+            expect(its.timers.begin()->first > click.time - job_.timing.delay.count(),
                    "a table holds back a timer");
 
         session& open = its.sessions[click.key];

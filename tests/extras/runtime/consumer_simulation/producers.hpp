@@ -17,6 +17,7 @@ public:
     millis transaction_time{0};
     bool always_aborts = false;
     bool has_quiet_profiles = false;
+    bool has_sound_clicks = true; ///< otherwise every other one is malformed
     /// Nothing is written to these, and a transaction that is open there stays so.
     std::set<input_id> silent;
     /// The records for these are kept back until resume().
@@ -77,6 +78,8 @@ public:
                            .time = time.count(),
                            .key = "user " + std::to_string(on_.below(users)),
                            .value = is_tombstone ? "" : std::to_string(++written_)});
+        if (input.first == clicks && !has_sound_clicks && on_.one_in(2))
+            entries.back().value = malformed;
     }
     void resume(input_id input) {
         for (log_entry& each : backlogs.at(input)) {

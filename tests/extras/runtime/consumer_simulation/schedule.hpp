@@ -17,10 +17,10 @@ inline constexpr std::size_t max_partitions = 4;
 /// Whether the job has windows, a running total, queries, rates and timers by the clock.
 enum class aggregates : std::uint8_t { never, from_the_start, after_a_rollout };
 
-/// With the options that protect against outages and outliers.
-inline extras::consumer_options with_robust_time(extras::consumer_options timing, millis idle) {
+inline extras::consumer_options with_idle(extras::consumer_options timing, millis idle,
+                                          bool follows_clock = false) {
     timing.idle = idle;
-    timing.idle_follows_inputs = timing.watermark_needs_two_records = true;
+    timing.idle_follows_clock = follows_clock;
     return timing;
 }
 
@@ -88,8 +88,11 @@ public:
 
     /// From a record's commit to its row, without a fault: two intervals, the time that the source,
     /// the store and the sink take, and in a join two transactions of the other topic's producer.
+    /// With rates it also waits for two of their fetches.
     millis output_bound() const {
-        return 2 * std::chrono::ceil<millis>(options.interval) + 1s + 2 * writers.transaction_time;
+        const millis rates = has_aggregates_ ? around.rates.staleness : 0ms;
+        return 1s +
+               2 * (std::chrono::ceil<millis>(options.interval) + writers.transaction_time + rates);
     }
     /// For this long all key groups but one must have each row within the bound.
     void expect_progress(millis length, millis bound, std::optional<std::uint32_t> except = {}) {
@@ -140,12 +143,11 @@ private:
         around.first_partitions = 1 + below(3);
         for (topic& each : around.topics) each.partitions.resize(around.first_partitions);
         around.has_table = one_in(2);
-        around.confirms_end = one_in(3);
         around.timing.delay = one_in(2) ? 0ms : 500ms;
         around.timing.accept_loss = one_in(3);
         writers.age = one_in(2) ? 0ms : 1h;
-        if (writers.age == 0ms && one_in(2)) around.timing.idle = 2s;
-        if (one_in(4)) around.timing = with_robust_time(around.timing, 2s);
+        if (writers.age == 0ms && one_in(2)) around.timing = with_idle(around.timing, 2s, true);
+        if (one_in(4)) around.timing = with_idle(around.timing, 2s);
         if (one_in(2)) writers.transaction_time = between(200ms, 2s);
         writers.always_aborts = one_in(8);
         writers.has_quiet_profiles = one_in(4);
@@ -156,7 +158,7 @@ private:
         options.verify_interval = between(100ms, 500ms);
         around.window_size = between(500ms, 3s);
         if (!one_in(3)) around.summary_bytes = one_in(2) ? 600 : 2000;
-        if (around.has_table && one_in(2)) around.topics[profiles].partitions.emplace_back();
+        if (around.has_table && one_in(2)) grow_table_after_commit();
         writers.start_rates();
 
         current_.has_aggregates = when == aggregates::from_the_start;
@@ -167,6 +169,12 @@ private:
                 writers.write_history({clicks, partition}, 24h, below(60));
             ++seen["a day's backlog"];
         }
+    }
+    /// A new job refuses topics that differ in their partitions.
+    void grow_table_after_commit() {
+        if (!commits.has_commit()) return after(100ms, [this] { grow_table_after_commit(); });
+        if (around.topics[profiles].partitions.size() < max_partitions)
+            around.topics[profiles].partitions.emplace_back();
     }
     void prepare_copies() {
         if (one_in(2)) around.copy_time = usual_copy_time_ = between(1ms, 30ms);
@@ -189,8 +197,7 @@ private:
 
     bool is_on_time(millis bound, std::optional<std::uint32_t> except = {}) {
         // Otherwise the guide makes no promise for timers that no later click fires.
-        const bool follows_clock = around.timing.idle != 0ms &&
-                                   !around.timing.idle_follows_inputs &&
+        const bool follows_clock = around.timing.idle_follows_clock &&
                                    (around.has_table || writers.transaction_time == 0ms);
         const millis due = start_of_run + now() - around.timing.idle - around.timing.delay - bound;
         for (const input_id& input : around.inputs()) {
@@ -218,6 +225,7 @@ private:
             {"sink outage", [&] { suspend(link.is_reachable, length); }},
             {"broker outage", [&] { suspend(around.topics[below(3)].is_reachable, length); }},
             {"exception", [&] { around.throws_once = true; }},
+            {"malformed clicks", [&] { suspend(writers.has_sound_clicks, length); }},
             {"slow handlers", [&] { slow_down(length); }},
             {"rollout", [&] { switch_program(nodes); }},
             {"canary", [&] { try_canary(length); }},
@@ -285,6 +293,7 @@ private:
     }
     /// The tables grow before the stream.
     void grow(millis length) {
+        if (!commits.has_commit()) return;
         if (around.topics[profiles].partitions.size() == max_partitions) return;
         add_partition(profiles);
         after(length, [this] { add_partition(clicks); });

@@ -19,7 +19,7 @@ inline void upstream_outage(schedule& w) {
     constexpr millis idle = 4s;
     w.writers.stop_transactions();
     if (w.around.first_partitions == 1) w.writers.silent.clear();
-    w.deploy(with_robust_time(w.around.timing, idle));
+    w.deploy(with_idle(w.around.timing, idle));
     w.run_for(w.between(1s, 3 * idle));
     for (const input_id& input : w.around.inputs()) w.writers.backlogs[input];
     w.run_for(w.between(idle, 10 * idle));
@@ -46,12 +46,24 @@ inline void stuck_clock(schedule& w) {
     w.finish();
 }
 
+/// Up to three clicks in a row are half an hour ahead. If they are still behind the clock, only a
+/// click that follows soon can tell.
 inline void outlier(schedule& w) {
-    w.deploy(with_robust_time(w.around.timing, 2s));
+    w.deploy(with_idle(w.around.timing, 2s));
+    w.await_recovery();
     const input_id input(clicks, any_group(w));
     w.writers.silent.erase(input);
     w.writers.write(input);
-    w.around.log_of(input).entries.back().time += millis(30min).count();
+    w.run_for(w.between(0ms, 1s));
+    w.around.outlier_time = (w.writers.time_now() + 30min).count();
+    for (std::size_t count = 1 + w.below(3); count > 0; --count) {
+        w.writers.write(input);
+        w.around.log_of(input).entries.back().time = *w.around.outlier_time;
+    }
+    if (w.writers.age != 0ms) {
+        w.run_for(w.between(0ms, 300ms));
+        w.writers.write(input);
+    }
     w.run_for(w.between(0ms, 1s));
     w.restart(w.running()[w.below(3)]);
     w.run_for(10s);
@@ -63,11 +75,9 @@ inline void rescales_beside_idle_input(schedule& w) {
     constexpr millis idle = 10s;
     const bool follows_clock = w.writers.age == 0ms && w.one_in(2);
     if (!follows_clock && w.around.first_partitions == 1) return w.finish();
-    extras::consumer_options timing = with_robust_time(w.around.timing, idle);
-    timing.idle_follows_inputs = !follows_clock;
     w.writers.stop_transactions();
     w.writers.silent = {{clicks, 0}};
-    w.deploy(timing);
+    w.deploy(with_idle(w.around.timing, idle, follows_clock));
     for (int left = 15; left > 0; --left) {
         w.run_for(6s);
         w.replace(w.running()[0]);

@@ -72,17 +72,18 @@ public:
     topic_source(stage& on, const topic& from) : on_(on), topic_(from) {}
 
     std::optional<std::uint64_t> fetch_limit; ///< in entries
+    bool is_cut_off = false;                  ///< from a broker that others reach
 
     std::uint32_t partitions() const { return static_cast<std::uint32_t>(readers_.size()); }
     void refresh() {
-        if (topic_.is_reachable || readers_.empty()) readers_.resize(topic_.partitions.size());
+        if (is_reachable() || readers_.empty()) readers_.resize(topic_.partitions.size());
     }
     void seek(std::uint32_t p, std::uint64_t offset) {
         readers_.at(p) = {.log = &log_of(p), .next = offset};
     }
     std::optional<stream::message> poll_message(std::uint32_t p) {
         reader& its = fetched(p);
-        if (!topic_.is_reachable) return std::nullopt;
+        if (!is_reachable()) return std::nullopt;
         if (its.log != &log_of(p) || its.next > its.log->end())
             throw stream::input_changed("it was made anew");
         if (const std::uint64_t first = its.log->first; its.next < first)
@@ -101,23 +102,23 @@ public:
     }
 
     std::optional<std::uint64_t> end_offset(std::uint32_t p) {
-        return topic_.is_reachable ? fetched(p).end : std::nullopt;
+        return is_reachable() ? fetched(p).end : std::nullopt;
     }
     bool caught_up(std::uint32_t p) { return end_offset(p) == readers_[p].next; }
     bool ended(std::uint32_t p) {
         return topic_.is_complete && readers_[p].next == log_of(p).end();
     }
     bool keeps_records(std::uint32_t) const { return !topic_.is_compacted; }
-    bool is_unreachable(std::uint32_t) const { return !topic_.is_reachable; }
+    bool is_unreachable(std::uint32_t) const { return !is_reachable(); }
     std::uint64_t polled_offset(std::uint32_t p) const { return readers_[p].next; }
 
     void request_end(std::uint32_t p) { readers_[p].answer_at = on_.now() + 20ms; }
     std::optional<std::uint64_t> poll_end(std::uint32_t p) const {
-        if (!topic_.is_reachable || on_.now() < readers_[p].answer_at) return std::nullopt;
+        if (!is_reachable() || on_.now() < readers_[p].answer_at) return std::nullopt;
         return log_of(p).end();
     }
     std::uint64_t offset_at(std::uint32_t p, stream::timestamp) const {
-        if (!topic_.is_reachable) throw stream::source_failure("no broker answers");
+        if (!is_reachable()) throw stream::source_failure("no broker answers");
         return log_of(p).stable_end();
     }
 
@@ -132,13 +133,14 @@ private:
         log_entry current = {};
     };
 
+    bool is_reachable() const { return topic_.is_reachable && !is_cut_off; }
     const partition_log& log_of(std::uint32_t p) const {
         const partition_log& log = topic_.partitions.at(p);
         return log.replacement ? *log.replacement : log;
     }
     reader& fetched(std::uint32_t p) {
         reader& its = readers_.at(p);
-        if (topic_.is_reachable && on_.now() >= its.next_fetch) {
+        if (is_reachable() && on_.now() >= its.next_fetch) {
             its.next_fetch = on_.now() + on_.between(0ms, topic_.staleness);
             its.end = its.log->end();
             its.stable_end = its.log->stable_end();

@@ -141,9 +141,9 @@ inline void joiner_without_rates() {
     scene w(1, copies::for_rescales);
     const std::size_t joiner = w.add_worker();
     while (!w.network.engine(joiner).has_joined()) w.run_for(10ms);
-    w.around.rates.is_reachable = false;
+    w.workers[joiner].program->handicap.is_cut_off = true;
     w.expect_wait_for(joiner, 3s);
-    w.around.rates.is_reachable = true;
+    w.workers[joiner].program->handicap.is_cut_off = false;
     w.expect_warm_restore();
     w.finish();
 }

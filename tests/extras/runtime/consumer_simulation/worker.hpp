@@ -23,6 +23,7 @@ struct sink_link {
 struct rates_handicap {
     millis call_time{0};
     std::optional<std::uint64_t> fetch_limit = {};
+    bool is_cut_off = false;
 };
 
 /// One run of a worker, with any program.
@@ -72,9 +73,7 @@ public:
         : on_(on), job_(its), link_(link) {
         const auto on_profile = [this](const record& each) { this->on_profile(each); };
         consumer_.read("profiles", sources_[profiles], on_profile,
-                       {.is_table = its.has_table,
-                        .confirms_end = its.confirms_end,
-                        .on_tombstone = on_profile});
+                       {.is_table = its.has_table, .on_tombstone = on_profile});
         consumer_.read("clicks", sources_[clicks], [this](const record& each) { on_click(each); },
                        {});
         if (reads_audit)
@@ -177,8 +176,13 @@ protected:
         timers_.set(click.group, stream::timestamp(millis(deadline)), click.key);
         result.count = ++count;
         result.profile = profiles_.find(click.group, click.key).value_or("");
+        if (click.bytes == malformed) {
+            aggregate(click.group, result);
+            output_.emit(click.group, Row{}); // the ledger does not have it
+            throw stream::bad_field("a malformed click");
+        }
         emit(click.group, result);
-        if (is_bad(result.time)) throw stream::bad_field("a bad click");
+        if (is_bad(result.time)) consumer_.reject(click, "a bad click");
     }
     void on_audit(const record& entry) {
         if (state_.generation() > link_.commits.rollback_generation) {

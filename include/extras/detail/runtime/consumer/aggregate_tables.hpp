@@ -44,7 +44,8 @@ public:
           marks(state.table<std::uint8_t, std::pair<std::int64_t, std::int64_t>>(
               reserved::window_marks)),
           drops_(state.table<std::uint8_t, std::int64_t>(reserved::totals_drops)),
-          totals_(add_table<total_table>(state, reserved::totals)) {}
+          totals_(add_table<total_table>(state, reserved::totals)),
+          transaction_(stream::detail::keyed::access::core_of(state).transaction) {}
     aggregate_tables(const aggregate_tables&) = delete;
     aggregate_tables& operator=(const aggregate_tables&) = delete;
     ~aggregate_tables() = default;
@@ -78,19 +79,24 @@ public:
         return first;
     }
 
-    // The references hold until forget_changes().
+    /// Each change must then go through the table, which saves the former value.
+    bool is_in_transaction() const { return transaction_.is_open(); }
+    // The references hold until forget_changes(), or until a transaction is undone.
     Totals& update_window(std::uint32_t group, const window_key& key) {
         auto& windows = changes_[group].windows;
         const auto found = windows.find(key);
-        if (found != windows.end()) return *found->second;
+        if (found != windows.end())
+            return is_in_transaction() ? open.update(group, key) : *found->second;
+        if (is_in_transaction()) transaction_.on_undo([&windows, key] { windows.erase(key); });
         return *windows.emplace(key, &open.update(group, key)).first->second;
     }
     Totals& update_total(std::uint32_t group) {
         group_changes& changes = changes_[group];
-        if (changes.total == nullptr) {
-            changes.total = &total_table(totals_).update(group, 0);
-            changes.former_total_bytes = size_of(*changes.total);
-        }
+        if (changes.total != nullptr)
+            return is_in_transaction() ? total_table(totals_).update(group, 0) : *changes.total;
+        if (is_in_transaction()) transaction_.on_undo([&changes] { changes.total = nullptr; });
+        changes.total = &total_table(totals_).update(group, 0);
+        changes.former_total_bytes = size_of(*changes.total);
         return *changes.total;
     }
     Totals total(std::uint32_t group) const {
@@ -155,6 +161,7 @@ private:
 
     stream::keyed_table<std::uint8_t, std::int64_t> drops_; ///< the number of each group's last
     typename total_table::layer& totals_;
+    stream::detail::keyed::undo_log& transaction_;
     std::map<std::uint32_t, group_changes> changes_;
 };
 

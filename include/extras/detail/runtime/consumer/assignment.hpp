@@ -80,17 +80,14 @@ public:
     bool has_uncommitted_starts() const { return has_uncommitted_starts_; }
     void on_commit() {
         if (!std::exchange(has_uncommitted_starts_, false)) return;
-        for (auto& [id, group] : groups_)
-            for (consumer_input& input : group.inputs) input.release();
+        for_each_input(&consumer_input::release);
     }
 
-    /// The broadcast topics are asked for their ends now.
-    void confirm() {
-        for (auto& [id, group] : groups_)
-            for (consumer_input& input : group.inputs) input.confirm();
-    }
-    // For idle_follows_inputs: after a commit with the progress of the whole job, or in a job
-    // without totals after a barrier.
+    // The broadcast topics are asked for their ends now, and are read up to those.
+    void begin_confirmation() { for_each_input(&consumer_input::begin_confirmation); }
+    void on_confirmed() { for_each_input(&consumer_input::on_confirmed); }
+    // For idle inputs: after a commit with the progress of the whole job, or in a job without
+    // totals after a barrier.
     void follow(std::optional<stream::timestamp> progress) {
         for (auto& [id, group] : groups_) group.follow(progress);
     }
@@ -103,8 +100,7 @@ public:
     std::size_t advance(bool must_drain) {
         if (context_.now >= next_maintenance_) {
             next_maintenance_ = context_.now + std::chrono::milliseconds(250);
-            for (auto& [id, group] : groups_)
-                for (consumer_input& each : group.inputs) each.maintain();
+            for_each_input(&consumer_input::maintain);
         }
         std::size_t done = 0;
         for (std::size_t left = groups_.size(); left > 0 && !context_.is_full(); --left) {
@@ -148,6 +144,10 @@ public:
 private:
     static constexpr std::size_t records_in_turn = 256, records_in_slice = 8;
 
+    void for_each_input(void (consumer_input::*call)()) {
+        for (auto& [id, group] : groups_)
+            for (consumer_input& input : group.inputs) (input.*call)();
+    }
     void add_inputs(consumer_topic& topic, const consumer_restore& from) {
         partition_groups inputs;
         for (const auto& [name, group] : from.input_groups)
@@ -160,9 +160,8 @@ private:
             consumer_input& input = groups_.at(group).inputs.emplace_back(
                 context_, topic, partition, group, from.inputs.at(name));
             if (const auto start = starts.find(partition); start != starts.end()) {
-                const bool is_held = !topic.starts_at(topic_start::beginning);
-                input.start_at(start->second, is_held);
-                has_uncommitted_starts_ = has_uncommitted_starts_ || is_held;
+                input.start_at(start->second);
+                has_uncommitted_starts_ = true;
             }
             positions[partition] = input.position();
             unread_.erase(name);

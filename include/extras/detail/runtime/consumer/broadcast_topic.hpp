@@ -3,7 +3,6 @@
 
 #include "../../../../wire/hash.hpp"
 #include "consumer_context.hpp"
-#include "stable_end.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -34,18 +33,15 @@ class broadcast_topic {
 public:
     broadcast_topic(consumer_context& context, std::string name,
                     std::unique_ptr<source_port> source,
-                    std::function<void(const stream::message&)> on_message,
-                    broadcast_options options)
+                    std::function<void(const stream::message&)> on_message)
         : context_(context),
           name_(std::move(name)),
           source_(std::move(source)),
-          on_message_(std::move(on_message)),
-          options_(options) {
+          on_message_(std::move(on_message)) {
         source_->keep_tombstones();
     }
 
     const std::string& name() const { return name_; }
-    bool confirms_end() const { return options_.confirms_end; }
     /// Takes in new partitions, and returns the number of all.
     std::size_t refresh() {
         for (const std::uint32_t count = source_->refresh(); partitions_.size() < count;) {
@@ -72,7 +68,21 @@ public:
         refresh();
         for (partition& each : partitions_) begin_catch_up(each);
     }
-    bool is_caught_up() const { return std::ranges::none_of(partitions_, &partition::is_behind); }
+    bool is_caught_up() const {
+        return std::ranges::none_of(partitions_, [](const partition& each) {
+            return each.is_behind && !each.is_confirming;
+        });
+    }
+    /// A catch_up() for which only is_confirmed() waits, if the source can confirm its end.
+    /// Precondition: is_caught_up().
+    void confirm() {
+        if (!source_->can_confirm_end()) return;
+        for (partition& each : partitions_) {
+            begin_catch_up(each);
+            each.is_confirming = true;
+        }
+    }
+    bool is_confirmed() const { return std::ranges::none_of(partitions_, &partition::is_behind); }
     /// Returns whether a catch_up() would take long. It needs a call after each advance().
     bool check_lag() {
         bool lags = has_backlog_;
@@ -126,8 +136,9 @@ private:
     struct partition {
         std::uint32_t number = 0;
         std::string name;
-        bool is_behind = false; ///< the end of the last catch_up()
-        bool is_loaded = false; ///< it has reached an end, so open transactions hold up nothing
+        bool is_behind = false;     ///< the end of the last catch_up() or confirm()
+        bool is_loaded = false;     ///< it has reached an end, so open transactions hold up nothing
+        bool is_confirming = false; ///< the last call was confirm()
         bool has_requested_end = false;
         time_point next_search = time_point::min(); ///< for the end before open transactions
         std::optional<std::uint64_t> end = {};
@@ -150,6 +161,7 @@ private:
 
     static void begin_catch_up(partition& input) {
         input.is_behind = true;
+        input.is_confirming = false;
         input.has_requested_end = false;
         input.next_search = time_point::min();
         input.end.reset();
@@ -274,22 +286,18 @@ private:
         if (!is_dry) return false;
         // No former owner of a key group can have read past an open transaction. This call waits
         // for the server, so it comes only once that has answered, and if the end is not reached.
-        if (input.end && input.is_loaded && source_->can_find_offsets() &&
+        if (input.end && input.is_loaded && source_->can_find_end() &&
             context_.now >= input.next_search) {
             input.end = (std::min)(*input.end, search_stable_end(input).value_or(*input.end));
             if (polled_offset(input) >= *input.end) return true;
         }
         return source_->ended(p) || (!confirms && !source_->is_awaited(p, input.offset));
     }
-    /// Nothing if the source throws, or has overflowed on end_of_time.
+    /// Nothing if the source throws, or answers with less than it has handed out.
     std::optional<std::uint64_t> search_stable_end(partition& input) {
-        const auto end = try_stable_end(context_, *source_, input.number, input.name);
+        const auto end = context_.try_stable_end(*source_, input.number, input.name);
         input.next_search = end ? time_point::max() : context_.read_clock() + retry_period;
-        if (!end || *end < polled_offset(input)) return std::nullopt;
-        // After an overflow it answers with its first offset, which is not behind a new reader.
-        if (input.handled == 0 && *end < source_->offset_at(input.number, context_.wall))
-            return std::nullopt;
-        return end;
+        return end >= polled_offset(input) ? end : std::nullopt;
     }
     /// A source is dry between two fetches, however far it is behind. But if nothing comes for
     /// longer, it waits for an open transaction, as it does on every worker.
@@ -342,7 +350,6 @@ private:
     std::string name_;
     std::unique_ptr<source_port> source_;
     std::function<void(const stream::message&)> on_message_;
-    broadcast_options options_;
     std::deque<partition> partitions_;
     std::size_t next_ = 0;
     bool is_running_ = false;  ///< a partition that is added from now on holds up nothing

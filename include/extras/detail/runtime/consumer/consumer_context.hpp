@@ -7,6 +7,7 @@
 #include "../../../log_record.hpp"
 #include "consumer_loop.hpp"
 #include "consumer_status.hpp"
+#include "handler_undo.hpp"
 #include "input_notes.hpp"
 #include "record_list.hpp"
 #include "source_port.hpp"
@@ -15,6 +16,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <exception>
 #include <functional>
 #include <map>
 #include <memory>
@@ -90,6 +92,7 @@ struct consumer_context {
           changed_inputs(state.table<std::string, changed_at>(reserved::changed_inputs)),
           notes(state.table<std::string, input_notes>(reserved::input_notes)),
           periods(state.table<period_key, std::int64_t>(reserved::periods)),
+          undo(stream::detail::keyed::access::core_of(state)),
           core_(stream::detail::keyed::access::core_of(state)) {}
 
     /// Counts the calls that may have changed a table.
@@ -115,6 +118,18 @@ struct consumer_context {
     bool is_rejected(const std::string& input, std::uint64_t offset) const {
         const auto found = rejected_records.find(input);
         return found != rejected_records.end() && found->second.contains(offset);
+    }
+
+    /// Nothing if the source throws, as one may that cannot search for a time in the far future.
+    std::optional<std::uint64_t> try_stable_end(source_port& source, std::uint32_t partition,
+                                                const std::string& input) const {
+        try {
+            return source.stable_end(partition, wall);
+        } catch (const std::exception& failed) {
+            log(log_level::warning, "source_warning",
+                "cannot find the end of the input " + input + ": " + failed.what());
+            return std::nullopt;
+        }
     }
 
     /// Also logs it, once a minute at most.
@@ -145,8 +160,11 @@ struct consumer_context {
     record_list rejected_records;            ///< by an operator
     clock::duration timeout{0};              ///< after which a wait is a problem
     std::optional<handler_call> failed_call; ///< whose exception is under way
-    /// A topic that every worker reads has confirms_end; a record waits for that confirmation.
+    /// A topic that every worker reads can confirm its end; a record waits for that confirmation.
     bool confirms_broadcasts = false, needs_confirmation = false;
+    bool idle_follows_inputs = false; ///< otherwise the clock
+    bool is_driven = false;           ///< no record comes during a turn
+    handler_undo undo;
 
     std::function<void(std::uint32_t group, const stream::dead_letter&)> reject;
     consumer_logger log;
@@ -157,6 +175,7 @@ struct consumer_context {
     // As of the beginning of the turn.
     clock::time_point now;
     stream::timestamp wall;
+    stream::timestamp present; ///< for event times: the wall clock, unless a driver has none
 
 private:
     stream::detail::keyed::state_core& core_;

@@ -6,6 +6,8 @@
 #include "input_cursor.hpp"
 #include "input_time.hpp"
 #include "log_times.hpp"
+#include "lookahead.hpp"
+#include "outlier_check.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -28,10 +30,11 @@ struct input_cut {
     std::optional<std::uint64_t> awaited = {};
 };
 
-/// One partition of one topic, in one generation. It reads one record ahead, for the merge.
+/// One partition of one topic, in one generation. It reads one record ahead, for the merge, and a
+/// few more if that one may be an outlier.
 ///
-/// Invariant  the position lies behind all records that were handled or rejected, and before the
-///            one that is read ahead. An input that cannot go on without a gap stops.
+/// Invariant  the position lies behind all records that were handled or rejected, and before those
+///            that are read ahead. An input that cannot go on without a gap stops.
 class consumer_input {
 public:
     struct timed_record {
@@ -47,6 +50,7 @@ public:
           name_(topic.input_of(partition)),
           counts_(topic.counts[partition]),
           cursor_(shared, topic, partition, group, stored.position),
+          reader_(shared, source_, partition),
           had_ended_(stored.has_ended),
           has_ended_(stored.has_ended),
           saved_notes_(shared.notes.find(group, name_).value_or(input_notes())),
@@ -62,16 +66,17 @@ public:
             saved_notes_.offset == cursor_.offset() ? saved_notes_ : input_notes();
         time_.restore(saved_time_, notes);
         start_ = {.time = from_stored(notes.start_time), .limit = notes.start_limit};
+        std::erase_if(undone_records_, [&](const auto& each) { return is_passed(each); });
     }
 
     input_cut cut;
 
-    /// For an input without a position. With `is_held` it is not read before release().
-    void start_at(const input_start& start, bool is_held) {
+    /// For an input without a position. It is not read before release().
+    void start_at(const input_start& start) {
         cursor_.jump_to(start.offset);
         start_ = start;
         log_start(start.offset);
-        is_held_ = is_held;
+        is_held_ = true;
     }
     void release() { is_held_ = false; }
 
@@ -83,6 +88,10 @@ public:
     /// The checkpoint says so, and therefore all timers of its group have fired.
     bool had_ended() const { return had_ended_; }
     bool has_next() const { return has_next_; }
+    /// Where the record of peek() stands among those of other inputs; see outlier_check.
+    stream::timestamp merge_time() const { return merge_time_; }
+    /// Whether that record waits for those after it, which tell whether it is an outlier.
+    bool awaits_following() const { return jump_.is_pending(); }
     /// Whether its last poll has found nothing.
     bool is_drained() const { return !has_next_ && !is_skipping_; }
     /// Whether it has had no record for longer than the timeout, except dead letters, and
@@ -92,8 +101,7 @@ public:
     }
     bool has_only_tombstones() const { return last_tombstone_ > time_.last_record(); }
     bool has_only_dead_letters() const { return last_unusable_ > time_.last_record(); }
-    /// The last record of this generation whose time counts for the watermark. Where that needs two
-    /// records, it is the first of them, with the earlier time.
+    /// The last record of this generation whose time counts for the watermark.
     const timed_record& last_timed() const { return last_timed_; }
     const input_time& time() const { return time_; }
     input_time& time() { return time_; }
@@ -109,6 +117,9 @@ public:
             read();
             last_read_ = context_.now;
             if (!has_next_ && !is_skipping_ && !cut.present) cut.present = 0;
+        } else if (jump_.is_pending()) {
+            guarded([&] { check_jump(); });
+            last_read_ = context_.now;
         }
         return has_next_ ? &next_ : nullptr;
     }
@@ -126,7 +137,7 @@ public:
         return poll_end();
     }
     std::optional<std::uint64_t> poll_end() {
-        if (!is_sought_ || !topic_.options.confirms_end) return end_offset();
+        if (!is_sought_ || !source_.can_confirm_end()) return end_offset();
         if (!std::exchange(has_requested_end_, true)) source_.request_end(partition());
         return source_.poll_end(partition());
     }
@@ -135,37 +146,43 @@ public:
         return !has_ended_ &&
                (!is_sought_ || is_skipping_ || source_.is_awaited(partition(), cursor_.offset()));
     }
-    /// Whether the record of peek() was there when the broadcast topics were last asked for their
-    /// ends. A source that does not tell its own end cannot wait, since each record would.
+    /// Whether the broadcast topics are read up to ends that are newer than the record of peek().
+    /// A source that does not tell its own end cannot wait, since each record would.
     bool is_confirmed() const {
         return next_.offset < confirmed_end_ || !source_.can_confirm_end();
     }
-    /// They are asked now.
-    void confirm() {
-        confirmed_end_ = (std::max)(end_offset().value_or(0), has_next_ ? next_.offset + 1 : 0);
+    /// They are asked for their ends now.
+    void begin_confirmation() {
+        confirming_end_ = (std::max)(end_offset().value_or(0), has_next_ ? next_.offset + 1 : 0);
     }
-    /// Passes the record of peek() to the program.
+    void on_confirmed() { confirmed_end_ = confirming_end_; }
+    /// Passes the record of peek() to the program. Throws replay_needed.
     void handle(stream::timestamp watermark) {
         next_.is_late = has_time_ && next_.event_time < watermark && !topic_.options.is_table;
         ++counts_.records;
         try {
-            (is_tombstone(next_) ? topic_.options.on_tombstone : topic_.on_record)(next_);
+            context_.undo.call(is_tombstone(next_) ? topic_.options.on_tombstone : topic_.on_record,
+                               next_, undone_records_, context_.now);
         } catch (const stream::bad_field& wrong) {
             reject(stream::dead_reason::bad, wrong.what());
+        } catch (const replay_needed& wrong) {
+            throw replay_needed(
+                "the handler has changed state and then found " + this_call().text() + " bad: " +
+                std::string(wrong.what()).substr(0, consumer_context::max_logged_detail));
         } catch (...) {
             note_failure();
             throw;
         }
-        time_.on_handled();
         pass();
+        if (reader_.is_ahead()) read(); // without a next record, a barrier trusts the source
     }
     void reject(stream::dead_reason reason, std::string detail) const {
-        std::string place = source_.place(partition(), next_.offset);
+        std::string place = reader_.place(next_);
         if (place.empty()) place = name_;
         stream::dead_letter letter{reason,           partition(),       next_.offset,
                                    std::move(place), std::move(detail), std::string(next_.bytes)};
         if (!next_.has_null_key && next_.bookmark.file == 0) letter.key = next_.key;
-        for (const stream::header& header : source_.source_headers(partition(), next_))
+        for (const stream::header& header : reader_.source_headers(next_))
             letter.headers.emplace_back(header.name, header.value);
         letter.timestamp = next_.timestamp;
         add_dead_letter(letter);
@@ -187,6 +204,7 @@ public:
                 return source_.is_gone(partition(), each.first);
             };
             has_changed_ = std::erase_if(files_, is_gone) != 0 || has_changed_;
+            if (!is_awaited()) time_.on_backlog_read();
             if (context_.options.idle.count() != 0 && source_.caught_up(partition()))
                 time_.on_caught_up();
         });
@@ -227,6 +245,11 @@ private:
     static constexpr int max_skipped = 64; ///< in one call, so that the loop goes on
     static constexpr std::chrono::seconds retry_period{5};
 
+    bool is_passed(const handler_undo::record_id& record) const {
+        const auto [file, place] = record;
+        if (file == 0) return place < cursor_.offset();
+        return files_.contains(file) && place <= files_.at(file).first;
+    }
     void guarded(auto action) {
         try {
             action();
@@ -240,6 +263,8 @@ private:
                 cursor_.on_changed();
             context_.failed_call.reset();
             is_sought_ = has_next_ = false;
+            reader_.clear();
+            jump_.cancel();
             next_seek_ = context_.now + retry_period;
         }
     }
@@ -265,7 +290,7 @@ private:
     /// False if the source has nothing at the moment.
     bool poll() {
         try {
-            const std::optional<stream::message> record = source_.poll(partition());
+            const std::optional<stream::message> record = reader_.poll();
             if (record) take(*record);
             has_ended_ = !record && source_.ended(partition());
             if (!problem_.empty() && !cursor_.was_changed() &&
@@ -287,11 +312,8 @@ private:
         static_cast<stream::message&>(next_) = record;
         if (start_.time && is_before_start()) return pass();
         try {
-            if (rejected_offsets_.contains(record.offset))
-                throw stream::bad_field("an operator has rejected it");
-            if (!record.problem.empty()) throw stream::bad_field(std::string(record.problem));
-            const bool has_time_of = topic_.options.time_of && !is_tombstone(record);
-            const auto time = has_time_of ? topic_.options.time_of(record) : record.timestamp;
+            const auto* const held = reader_.held();
+            const auto time = held != nullptr && held->time ? held->time : time_of(record);
             has_time_ = time.has_value();
             next_.event_time = time.value_or(stream::start_of_time);
         } catch (const stream::bad_field& wrong) {
@@ -300,26 +322,63 @@ private:
             note_failure();
             throw;
         }
-        if (next_.event_time > context_.wall + context_.options.ahead)
+        if (next_.event_time > context_.present + context_.options.ahead)
             return pass_unusable(stream::dead_reason::future, "its time is too far past the clock");
         has_next_ = true;
+        merge_time_ = next_.event_time;
         // The times of time_of may lag far behind the timestamps. Since such a tombstone cannot
         // move the watermark, it must not keep the input from becoming idle.
-        if (is_tombstone(record) && topic_.options.time_of) {
+        if (!tells_time(record)) {
             last_tombstone_ = context_.now;
             return;
         }
+        const auto last_record = time_.last_record();
         time_.on_record();
         if (source_.is_unordered(partition())) return;
-        const std::uint64_t log = source_.log_of(partition());
-        last_timed_ = {record.offset + 1, next_.event_time};
-        if (context_.options.watermark_needs_two_records && has_time_)
-            last_timed_ = {std::exchange(previous_end_, last_timed_.end),
-                           time_.confirmed_time(log, next_.event_time)};
-        const stream::timestamp time = last_timed_.time;
+        const std::uint64_t log = reader_.log();
+        if (next_.event_time <= time_.latest() + input_time::tolerance) [[likely]]
+            return move_time(log);
+        on_jump(log, context_.now - last_record);
+    }
+    /// Throws stream::bad_field for a record that no handler gets.
+    std::optional<stream::timestamp> time_of(const stream::message& record) const {
+        if (rejected_offsets_.contains(record.offset))
+            throw stream::bad_field("an operator has rejected it");
+        if (!record.problem.empty()) throw stream::bad_field(std::string(record.problem));
+        const bool has_time_of = topic_.options.time_of && !is_tombstone(record);
+        return has_time_of ? topic_.options.time_of(record) : record.timestamp;
+    }
+    bool tells_time(const stream::message& record) const {
+        return !is_tombstone(record) || !topic_.options.time_of;
+    }
+    void move_time(std::uint64_t log) {
+        last_timed_ = {next_.offset + 1, next_.event_time};
+        const stream::timestamp time = time_.limited_by_clock(next_.event_time);
         if (log != 0 && !logs_.on_record(log, time, context_.now)) list_logs();
         time_.raise(log != 0 ? logs_.time() : time);
     }
+
+    void on_jump(std::uint64_t log, consumer_context::clock::duration pause) {
+        const stream::timestamp from = (std::max)(time_.latest(), logs_.time_of(log));
+        if (next_.event_time <= from + input_time::tolerance) return move_time(log);
+        merge_time_ = from;
+        jump_.begin(next_, from, std::chrono::ceil<std::chrono::milliseconds>(pause));
+        check_jump();
+    }
+    void check_jump() {
+        const auto time_or_nothing = [&](const stream::message& record) {
+            try {
+                return tells_time(record) ? time_of(record) : std::nullopt;
+            } catch (...) { // it throws again in the record's turn
+                return std::optional<stream::timestamp>();
+            }
+        };
+        const auto verdict = jump_.decide(time_or_nothing);
+        if (!verdict) return;
+        merge_time_ = verdict->merge_time;
+        if (verdict->moves_watermark) move_time(reader_.log());
+    }
+
     bool is_before_start() {
         if (next_.offset < start_.limit && next_.timestamp && next_.timestamp < start_.time) {
             has_skipped_ = true;
@@ -334,8 +393,7 @@ private:
         if (source_.is_unordered(partition())) return;
         const auto idle =
             context_.options.idle.count() != 0 ? context_.options.idle : std::chrono::minutes(1);
-        const std::vector<stream::log_status> listed = source_.list_logs(partition());
-        time_.on_listing(listed);
+        const std::vector<stream::log_status> listed = reader_.list_logs(has_next_);
         if (const std::uint64_t slowest = logs_.on_listing(listed, context_.now, idle))
             source_.prefer_log(partition(), slowest);
         time_.raise(logs_.time());
@@ -370,16 +428,18 @@ private:
     bool is_tombstone(const stream::message& record) const {
         return record.has_null_value && topic_.options.on_tombstone;
     }
-    void note_failure() const {
-        context_.failed_call = {.group = next_.group,
-                                .input = name_,
-                                .offset = next_.offset,
-                                .place = source_.place(partition(), next_.offset)};
+    handler_call this_call() const {
+        return {.group = next_.group,
+                .input = name_,
+                .offset = next_.offset,
+                .place = reader_.place(next_)};
     }
+    void note_failure() const { context_.failed_call = this_call(); }
     void watch_progress() {
         const std::uint64_t offset = next_offset();
         const bool has_moved = std::exchange(watched_offset_, offset) != offset;
-        if (has_moved || has_next_ || is_held_ || !problem_.empty() || !is_awaited())
+        if (has_moved || (has_next_ && !jump_.is_pending()) || is_held_ || !problem_.empty() ||
+            !is_awaited())
             last_progress_ = context_.now;
         if (last_read_ <= last_progress_ + context_.timeout) return stall_.clear();
 
@@ -426,8 +486,11 @@ private:
     std::string name_;
     input_counts& counts_;
     const std::set<std::uint64_t>& rejected_offsets_ = context_.rejected_records[name_];
+    handler_undo::record_set& undone_records_ = context_.undo.records_of(name_);
 
     input_cursor cursor_;
+    lookahead reader_;
+    outlier_check jump_{context_, reader_};
     bool had_ended_, has_ended_;
     log_times logs_;
     consumer_context::stored_files files_;
@@ -436,13 +499,13 @@ private:
     stream::timestamp saved_time_ = stream::start_of_time;
     input_time time_;
     timed_record last_timed_;
-    std::uint64_t previous_end_ = 0;
     input_start start_;
     bool has_skipped_ = false; ///< records before the start
 
     consumer_record next_;
     bool has_next_ = false, has_time_ = false;
-    std::uint64_t confirmed_end_ = 0;
+    stream::timestamp merge_time_;
+    std::uint64_t confirmed_end_ = 0, confirming_end_ = 0;
     bool is_sought_ = false;
     bool is_skipping_ = false; ///< the last read has ended among bad records
     consumer_context::clock::time_point next_seek_, next_log_;

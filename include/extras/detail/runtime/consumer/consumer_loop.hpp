@@ -72,13 +72,14 @@ public:
                       std::function<void(const consumer_record&)> on_record,
                       topic_options options) = 0;
     virtual void read_everywhere(std::string name, std::unique_ptr<source_port> source,
-                                 std::function<void(const stream::message&)> on_message,
-                                 broadcast_options options) = 0;
+                                 std::function<void(const stream::message&)> on_message) = 0;
     virtual void add_timers(consumer_timers timers) = 0;
     virtual void add_clock_timers(consumer_timers timers) = 0;
     virtual void add_period(std::chrono::milliseconds period,
                             std::function<void(std::uint32_t group)> f) = 0;
-    virtual void set_ahead(std::chrono::milliseconds ahead) = 0;
+    /// For a driver, where no record comes during a turn. Its clock limits event times only if the
+    /// test has set it.
+    virtual void set_test_clock(bool is_set) = 0;
     /// These become dead letters, and no handler gets them.
     virtual void reject_records(record_list records) = 0;
     /// Throws stream::source_failure if a topic has no partition yet.
@@ -97,6 +98,8 @@ public:
     /// Whether the topics that every worker reads are loaded.
     virtual bool may_join() const = 0;
     virtual bool has_exited() const = 0;
+    /// Whether it has failed the generation itself, to undo the changes of a bad record.
+    virtual bool is_undoing() const = 0;
     /// After a turn without work: whether only events, records, answers or time can bring any.
     virtual bool is_idle() const = 0;
     /// Whether a client that cannot be paused has pushed too much.

@@ -33,8 +33,8 @@ public:
         for (const auto each : {options.delay, options.idle, options.ahead})
             require(each.count() >= 0 && each <= std::chrono::years(100),
                     "each time is 0 to 100 years");
-        require(options.idle.count() != 0 || !options.idle_follows_inputs,
-                "idle_follows_inputs needs idle");
+        require(options.idle.count() != 0 || !options.idle_follows_clock,
+                "idle_follows_clock needs idle");
         allow_handlers(false);
         context_.reject = [this](auto group, const auto& letter) { output_.reject(group, letter); };
         context_.log = std::move(parts.log);
@@ -53,16 +53,17 @@ public:
         check_options(topic);
         if (topic.options.on_tombstone)
             topic.has_hidden_tombstones = topic.source->keep_tombstones();
+        else if (topic.options.is_table)
+            require(!topic.source->keep_tombstones(),
+                    "a table in a format needs on_tombstone, or its deleted rows would stay");
         topics_.push_back(std::move(topic));
     }
     void read_everywhere(std::string name, std::unique_ptr<source_port> source,
-                         std::function<void(const stream::message&)> on_message,
-                         broadcast_options options) override {
+                         std::function<void(const stream::message&)> on_message) override {
         check_new_topic(name);
-        require(!options.confirms_end || source->can_confirm_end(), cannot_confirm);
-        context_.confirms_broadcasts = context_.confirms_broadcasts || options.confirms_end;
+        context_.confirms_broadcasts = context_.confirms_broadcasts || source->can_confirm_end();
         broadcasts_.emplace_back(context_, std::move(name), std::move(source),
-                                 std::move(on_message), options);
+                                 std::move(on_message));
     }
     void add_timers(consumer_timers timers) override {
         context_.timers.push_back(std::move(timers));
@@ -82,7 +83,10 @@ public:
                           [&timer](std::uint32_t group, stream::timestamp) { timer.fire(group); },
                           true});
     }
-    void set_ahead(std::chrono::milliseconds ahead) override { context_.options.ahead = ahead; }
+    void set_test_clock(bool is_set) override {
+        context_.is_driven = true;
+        has_clock_ = is_set;
+    }
     void reject_records(record_list records) override {
         for (const auto& each : records) {
             const std::string_view input = each.first;
@@ -112,12 +116,10 @@ public:
             for (std::uint32_t partition = 0; partition < topic.partitions; ++partition)
                 options.tied_inputs[topic.input_of(partition)] = partition % key_groups_;
         }
-        for (const consumer_topic& topic : topics_)
-            if (topic.partitions != topics_.front().partitions)
-                context_.log(
-                    log_level::warning, "partitions_differ",
-                    topics_.front().name + " and " + topic.name +
-                        " differ in their number of partitions, so their keys do not meet");
+        const auto is_stream = [](const consumer_topic& each) { return !each.options.is_table; };
+        const bool has_others = aggregates_ || std::ranges::count_if(topics_, is_stream) > 1;
+        context_.idle_follows_inputs = has_others && context_.options.idle.count() != 0 &&
+                                       !context_.options.idle_follows_clock;
         return options;
     }
     void start(checkpoints_port& checkpoints) override { checkpoints_ = &checkpoints; }
@@ -126,6 +128,7 @@ public:
     bool turn(stream::timestamp wall) override {
         context_.now = context_.read_clock();
         context_.wall = wall;
+        context_.present = has_clock_ ? wall : stream::end_of_time;
         if (!has_started()) return read_broadcasts();
         while (handle(checkpoints_->poll({}))) {}
         if (has_exited_) return true;
@@ -137,7 +140,13 @@ public:
         if (!is_reading_ || !output_.is_restored()) return has_worked;
 
         if (std::exchange(needs_epoch_, false)) checkpoints_->request_epoch();
-        return (are_broadcasts_read() && run_handlers()) || has_worked;
+        try {
+            return (are_broadcasts_read() && run_handlers()) || has_worked;
+        } catch (const replay_needed& cause) {
+            context_.log(log_level::warning, "handler_undone", cause.what());
+            fail(cause.what());
+            return true;
+        }
     }
     void await_event(seconds timeout) override { handle(checkpoints_->poll(timeout)); }
     void fail(std::string reason) override {
@@ -151,6 +160,7 @@ public:
 
     bool may_join() const override { return are_broadcasts_read(); }
     bool has_exited() const override { return has_exited_; }
+    bool is_undoing() const override { return context_.undo.is_recovering(); }
     bool is_idle() const override {
         return !restoring_ && context_.now >= next_follow_ && (!inputs_ || inputs_->is_drained());
     }
@@ -174,6 +184,7 @@ public:
     consumer_status status() const override {
         consumer_status status;
         status.problems = monitor_.problems(output_.failure());
+        if (!mismatch_.empty()) status.problems.push_back({"partitions_differ", mismatch_});
         if (inputs_) inputs_->describe(status);
         for (const broadcast_topic& topic : broadcasts_) topic.describe(status);
         if (aggregates_ && inputs_) aggregates_->describe(status);
@@ -205,9 +216,6 @@ public:
     }
 
 private:
-    static constexpr const char* cannot_confirm =
-        "confirms_end needs a source with request_end, poll_end and polled_offset";
-
     bool reads(std::string_view topic) const {
         return std::ranges::count(topics_, topic, &consumer_topic::name) != 0 ||
                std::ranges::count(broadcasts_, topic, &broadcast_topic::name) != 0;
@@ -222,19 +230,28 @@ private:
                                          " has no partition; its server may be away");
     }
     static void check_options(const consumer_topic& topic) {
-        const topic_options& options = topic.options;
-        const bool starts_at_group = options.starts_at_group || topic.starts_at(topic_start::group);
-        require(options.group != nullptr || !options.starts_at_group,
-                "starts_at_group needs a group");
-        require(options.group != nullptr || !starts_at_group, "topic_start::group needs a group");
-        require(!options.starts_at_group || topic.starts_at(topic_start::beginning),
-                "starts_at replaces starts_at_group");
-        require(!options.requires_group_offsets || starts_at_group,
-                "requires_group_offsets needs a start at the group");
-        require(starts_at_group || topic.starts_at(topic_start::beginning) ||
-                    topic.source->can_find_offsets(),
-                "a start at the end or at a time needs a source with offset_at");
-        require(!options.confirms_end || topic.source->can_confirm_end(), cannot_confirm);
+        if (topic.starts_at(topic_start::group))
+            require(topic.options.group != nullptr, "topic_start::group needs a group");
+        else if (topic.starts_at(topic_start::end))
+            require(topic.source->can_find_end(),
+                    "a start at the end needs a source with stable_end or offset_at");
+        else if (!topic.starts_at(topic_start::beginning))
+            require(topic.source->can_find_offsets(),
+                    "a start at a time needs a source with offset_at");
+    }
+    /// Why a key's records are in several key groups of a job with tables; empty if they are not.
+    std::string partition_mismatch() const {
+        if (!stream::detail::keyed::access::core_of(state_).has_program_tables()) return {};
+        const consumer_topic& first = topics_.front();
+        for (const consumer_topic& other : topics_) {
+            const bool fold_alike =
+                first.partitions % key_groups_ == 0 && other.partitions % key_groups_ == 0;
+            if (other.partitions == first.partitions || fold_alike) continue;
+            return first.name + " has " + std::to_string(first.partitions) + " partitions and " +
+                   other.name + " has " + std::to_string(other.partitions) +
+                   ", so their keys do not meet";
+        }
+        return {};
     }
 
     bool are_broadcasts_read() const {
@@ -275,6 +292,10 @@ private:
     }
     /// Windows come first, so that a backlog of records cannot starve them.
     bool run_handlers() {
+        if (is_confirming_ && std::ranges::all_of(broadcasts_, &broadcast_topic::is_confirmed)) {
+            is_confirming_ = false;
+            inputs_->on_confirmed();
+        }
         const bool had_ended = inputs_->has_ended();
         allow_handlers(true);
         const bool has_windows = aggregates_ && aggregates_->handle_windows(*inputs_);
@@ -287,12 +308,13 @@ private:
             checkpoints_->request_epoch();
         return confirm_broadcasts() || has_worked;
     }
-    /// The handlers then wait for one round trip, which serves all records that are there by now.
+    /// One round trip serves all records that are there by now. Meanwhile the handlers go on with
+    /// earlier records and with timers.
     bool confirm_broadcasts() {
-        if (!std::exchange(context_.needs_confirmation, false)) return false;
-        inputs_->confirm();
-        for (broadcast_topic& topic : broadcasts_)
-            if (topic.confirms_end()) topic.catch_up();
+        const bool is_needed = std::exchange(context_.needs_confirmation, false);
+        if (!is_needed || std::exchange(is_confirming_, true)) return false;
+        inputs_->begin_confirmation();
+        for (broadcast_topic& topic : broadcasts_) topic.confirm();
         return true;
     }
     void warn_of_clock_timers() const {
@@ -331,6 +353,9 @@ private:
                 checkpoints_->add_tied_input(topic.input_of(topic.partitions),
                                              topic.partitions % key_groups_);
         }
+        const std::string former = std::exchange(mismatch_, partition_mismatch());
+        if (!mismatch_.empty() && mismatch_ != former)
+            context_.log(log_level::warning, "partitions_differ", mismatch_);
     }
     /// Goes on with the restore. Returns whether it has loaded a part.
     bool load() {
@@ -340,6 +365,10 @@ private:
             return part.has_value();
         }
         consumer_restore from = std::move(*std::exchange(restoring_, std::nullopt));
+        context_.undo.on_restored(context_.now);
+        if (const std::string mismatch = partition_mismatch(); from.epoch == 0 && !mismatch.empty())
+            throw std::runtime_error("consumer: " + mismatch + ". Add partitions to the smaller " +
+                                     "topic, or read unrelated topics in two new jobs");
         try {
             inputs_.emplace(context_, topics_, from);
         } catch (const stream::source_failure& failed) {
@@ -356,7 +385,7 @@ private:
     }
     void release() {
         restoring_.reset();
-        is_reading_ = false;
+        is_reading_ = is_confirming_ = false;
         owners_.clear();
         output_.suspend();
         monitor_.on_release();
@@ -439,6 +468,8 @@ private:
     std::deque<periodic_timer> periodic_timers_;
     std::optional<aggregates_runner> aggregates_;
     std::uint32_t key_groups_ = 0;
+    std::string mismatch_; ///< of the topics' partitions
+    bool has_clock_ = true;
     consumer_context::clock::time_point next_refresh_, next_follow_;
     bool has_followed_ = false;
     bool has_exited_ = false;
@@ -449,7 +480,8 @@ private:
     bool needs_epoch_ = false;
     std::optional<consumer_restore> restoring_;
     std::optional<assignment> inputs_;
-    bool is_reading_ = false; ///< until the last barrier, or a failure
+    bool is_reading_ = false;    ///< until the last barrier, or a failure
+    bool is_confirming_ = false; ///< the ends of the broadcast topics
 
     // As of the last restore, for queries. Without a generation there are no owners.
     std::vector<stream::checkpoint_member> members_;

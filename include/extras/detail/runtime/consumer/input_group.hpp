@@ -66,7 +66,7 @@ public:
         std::size_t done = 0;
         for (; done < most && !inputs.empty() && !context_.is_full(); ++done) {
             const survey found = peek_all();
-            const bool is_blocked = is_blocked_by_others(found, must_drain);
+            const bool is_blocked = must_wait(found, must_drain);
             advance_watermark(found, is_blocked);
             if (fire_timer()) continue;
             has_ended_ = found.earliest == nullptr && !found.lacks_record;
@@ -96,17 +96,17 @@ public:
         }
         return done;
     }
-    /// With idle_follows_inputs: the least time of the streams that records have moved in the epoch
-    /// of the last barrier.
+    /// If idle inputs follow others: the least time of the streams that records have moved in the
+    /// epoch of the last barrier.
     std::optional<stream::timestamp> progress() const { return progress_; }
     /// Lets the idle inputs follow the progress of others.
     void follow(std::optional<stream::timestamp> progress) {
-        if (!progress || !context_.options.idle_follows_inputs) return;
+        if (!progress || !context_.idle_follows_inputs) return;
         for (consumer_input& input : inputs) input.time().on_progress_elsewhere(*progress);
     }
     /// At a barrier.
     void save() {
-        if (context_.options.idle_follows_inputs) take_progress();
+        if (context_.idle_follows_inputs) take_progress();
         if (std::exchange(saved_, watermark_) != watermark_)
             context_.watermarks.put(id_, 0, watermark_.time_since_epoch().count());
     }
@@ -146,9 +146,9 @@ private:
                 found.lacks_record = true;
                 found.table_lacks_record = found.table_lacks_record || is_table;
             } else if (next != nullptr &&
-                       (found.earliest == nullptr || next->event_time < earliest_time)) {
+                       (found.earliest == nullptr || input.merge_time() < earliest_time)) {
                 found.earliest = &input;
-                earliest_time = next->event_time;
+                earliest_time = input.merge_time();
             }
             found.has_stopped_input = found.has_stopped_input || !input.problem().empty();
             found.has_stream = found.has_stream || !is_table;
@@ -156,13 +156,13 @@ private:
                 found.watermark = (std::min)(found.watermark, input.watermark());
             else if (next != nullptr)
                 found.watermark =
-                    (std::min)(found.watermark, next->event_time - context_.options.delay);
+                    (std::min)(found.watermark, input.merge_time() - context_.options.delay);
         }
         return found;
     }
-    bool is_blocked_by_others(const survey& found, bool must_drain) {
+    bool must_wait(const survey& found, bool must_drain) {
         if (found.earliest == nullptr) return false;
-        return found.has_stopped_input ||
+        return found.has_stopped_input || found.earliest->awaits_following() ||
                (found.lacks_record && !must_drain &&
                 merge_wait_.must_wait(inputs, *found.earliest, context_.now));
     }

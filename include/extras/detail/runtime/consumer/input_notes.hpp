@@ -26,6 +26,7 @@ inline std::optional<stream::timestamp> from_stored(stored_time time) {
 /// What a checkpoint has of an input beside its position and its watermark. The notes hold only
 /// while the position is at `offset`, since a seek and checkpoints of 0.7 leave them as they were.
 /// input_time explains the times, and input_start the two fields `start_*`.
+/// `previous` is unused. It stays, since workers compare the table's layout with the stored one.
 struct input_notes {
     using times_by_log = std::map<std::uint64_t, std::int64_t>;
     BOOST_HANA_DEFINE_STRUCT(input_notes, (std::uint64_t, offset), (times_by_log, previous),

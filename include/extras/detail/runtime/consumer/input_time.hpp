@@ -9,13 +9,12 @@
 #include <cstdint>
 #include <optional>
 #include <utility>
-#include <vector>
 
 namespace joinery::extras::detail {
 
 /// The latest event time of one input. Its records move it, and so does the option `idle`.
 ///
-/// With idle_follows_inputs, the progress of other inputs becomes a candidate, which this input
+/// Unless it follows the clock, the progress of other inputs becomes a candidate, which this input
 /// takes over if it stays quiet for another `idle`. So after an outage of all inputs, each has that
 /// long to resume.
 ///
@@ -26,13 +25,15 @@ class input_time {
     using milliseconds = std::chrono::milliseconds;
 
 public:
+    /// A record may move the time by so much, and so far past the clock, without a check.
+    static constexpr std::chrono::seconds tolerance{1};
+
     explicit input_time(const consumer_context& context) : context_(context) {}
 
     void restore(stream::timestamp latest, const input_notes& stored) {
         latest_ = latest;
-        if (options().watermark_needs_two_records) previous_ = stored.previous;
         last_record_ = context_.now - milliseconds(stored.quiet_ms);
-        if (!options().idle_follows_inputs) return;
+        if (!context_.idle_follows_inputs) return;
         idle_barriers_ = is_idle() ? 2 : 0;
         candidate_ = from_stored(stored.candidate);
         candidate_since_ = context_.now - milliseconds(stored.candidate_ms);
@@ -48,27 +49,23 @@ public:
         if (!unmoved_since_) unmoved_since_ = context_.now;
         idle_barriers_ = 0;
         candidate_.reset();
+        has_had_record_ = true;
     }
-    /// For watermark_needs_two_records: the earlier time of this record and the last handled one of
-    /// its log. A partition without logs counts as log 0.
-    stream::timestamp confirmed_time(std::uint64_t log, stream::timestamp time) {
-        unhandled_.emplace(log, time.time_since_epoch().count());
-        const auto found = previous_.find(log);
-        if (found == previous_.end()) return stream::start_of_time;
-        return (std::min)(time, stream::timestamp(milliseconds(found->second)));
-    }
-    /// Only now does that record count, since one that is read twice must not confirm itself.
-    void on_handled() {
-        if (!unhandled_) return;
-        previous_[unhandled_->first] = unhandled_->second;
-        unhandled_.reset();
-    }
-    /// `logs` are all that the partition has, or none if the source does not know yet.
-    void on_listing(const std::vector<stream::log_status>& logs) {
-        if (logs.empty()) return;
-        std::erase_if(previous_, [&](const auto& each) {
-            return std::ranges::count(logs, each.first, &stream::log_status::id) == 0;
-        });
+    /// From now on a record's age is the lag of its producer, and not that of this reader.
+    void on_backlog_read() { is_live_ = true; }
+    /// The time that a record may move it to. One that is ahead of the clock stands for the
+    /// present, less the producer's lag. After several in a row the producer no longer lags.
+    stream::timestamp limited_by_clock(stream::timestamp time) {
+        if (time <= context_.present + tolerance) [[likely]] {
+            if (is_live_) lag_ = context_.present - time;
+            records_ahead_ = 0;
+            return time;
+        }
+        if (records_ahead_ < max_outliers)
+            ++records_ahead_;
+        else
+            lag_ = {};
+        return context_.present - (std::max)(lag_, milliseconds(0));
     }
     /// The input's records have reached this time.
     void raise(stream::timestamp time) {
@@ -86,7 +83,7 @@ public:
     /// `time` is the least progress of the inputs that have made any in the last epoch. It counts
     /// if this input was idle when that began, since otherwise all may have stopped together.
     void on_progress_elsewhere(stream::timestamp time) {
-        const bool has_no_time = latest_ == stream::start_of_time && previous_.empty();
+        const bool has_no_time = latest_ == stream::start_of_time && !has_had_record_;
         if (idle_barriers_ < 2 && !has_no_time) return;
         last_progress_ = time;
         if (!candidate_) candidate_since_ = context_.now;
@@ -96,13 +93,13 @@ public:
     void on_caught_up() {
         last_caught_up_ = context_.now;
         if (!is_idle()) return;
-        if (!options().idle_follows_inputs)
+        if (!context_.idle_follows_inputs)
             latest_ = (std::max)(latest_, context_.wall - options().idle);
         else if (candidate_ && context_.now >= candidate_since_ + options().idle)
             take_candidate();
     }
-    /// Whether `idle` moves it, or will once its waits are over. With idle_follows_inputs, that
-    /// includes the wait for another input to advance, since quiet inputs are no fault.
+    /// Whether `idle` moves it, or will once its waits are over. That includes the wait for another
+    /// input to advance, since quiet inputs are no fault.
     bool is_moved_by_idle() const {
         return options().idle.count() != 0 && context_.now <= last_caught_up_ + context_.timeout;
     }
@@ -115,7 +112,6 @@ public:
     }
 
     void save(input_notes& into) const {
-        into.previous = previous_;
         into.quiet_ms = waited_since(last_record_);
         if (!candidate_) return;
         into.candidate = to_stored(candidate_);
@@ -124,6 +120,8 @@ public:
     }
 
 private:
+    static constexpr int max_outliers = 8;
+
     const consumer_options& options() const { return context_.options; }
     bool is_idle() const { return context_.now >= last_record_ + options().idle; }
     /// No wait is longer than `idle`, so the notes of an idle input do not change.
@@ -139,8 +137,9 @@ private:
 
     const consumer_context& context_;
     stream::timestamp latest_ = stream::start_of_time; ///< also of the record that is read ahead
-    input_notes::times_by_log previous_;
-    std::optional<std::pair<std::uint64_t, std::int64_t>> unhandled_; ///< its log and time
+    bool has_had_record_ = false, is_live_ = false;
+    milliseconds lag_{0};   ///< of the last record that was not ahead of the clock
+    int records_ahead_ = 0; ///< in a row
     bool has_progressed_ = false;
     clock::time_point last_record_;
     std::optional<clock::time_point> unmoved_since_; ///< the first record after the last raise

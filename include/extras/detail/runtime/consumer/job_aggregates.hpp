@@ -81,14 +81,15 @@ public:
         consumer_loop::require(sizes_.size != 0, "window needs on_window");
         if (time <= stream::start_of_time || ms(time) >= end_of_time - sizes_.size) return nullptr;
         if (last_.group == group && last_.start <= ms(time) && ms(time) < last_.end &&
-            ms(watermark) < last_.end)
+            ms(watermark) < last_.end && !tables_.is_in_transaction())
             return last_.part;
         const auto [start, end] = sizes_.window_at(ms(time));
         group_state& state = groups_.at(group);
         if (end <= ms(watermark) || end <= state.closed) return nullptr;
         state.is_resized = state.is_resized || start >= sizes_.boundary;
-        last_ = {group, start, end, &tables_.update_window(group, {start, end})};
-        return last_.part;
+        Totals* const part = &tables_.update_window(group, {start, end});
+        if (!tables_.is_in_transaction()) last_ = {group, start, end, part};
+        return part;
     }
     Totals& total(std::uint32_t group) { return tables_.update_total(group); }
     /// Any thread may call it.

@@ -47,6 +47,10 @@ public:
         logs_ = std::move(listed);
         return slowest;
     }
+    stream::timestamp time_of(std::uint64_t id) const {
+        const auto found = logs_.find(id);
+        return found != logs_.end() ? found->second.latest : stream::start_of_time;
+    }
     stream::timestamp time() const {
         stream::timestamp least = stream::end_of_time, greatest = stream::start_of_time;
         for (const auto& [id, each] : logs_) {

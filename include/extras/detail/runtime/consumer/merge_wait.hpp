@@ -26,7 +26,7 @@ public:
                    time_point now) {
         for (consumer_input& other : inputs) {
             if (other.has_next() || other.has_ended()) continue;
-            if (!other.topic().options.confirms_end && !other.is_awaited()) continue;
+            if (!other.topic().source->can_confirm_end() && !other.is_awaited()) continue;
             if (!is_in_cut(earliest, now)) take_cut(inputs);
             if (has_reached_cut(other)) continue;
             expiry_ = now + lifetime_without_end;

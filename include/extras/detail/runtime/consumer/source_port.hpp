@@ -5,6 +5,8 @@
 #include "../../../pushed_source.hpp"
 #include "read_position.hpp"
 
+#include <algorithm>
+#include <chrono>
 #include <concepts>
 #include <cstdint>
 #include <map>
@@ -54,6 +56,9 @@ public:
     // The first offset with this timestamp or a later one, else the end. It may wait.
     virtual bool can_find_offsets() const = 0;
     virtual std::uint64_t offset_at(std::uint32_t p, stream::timestamp time) = 0;
+    // The end before any open transaction. It may wait.
+    virtual bool can_find_end() const = 0;
+    virtual std::uint64_t stable_end(std::uint32_t p, stream::timestamp now) = 0;
 
     /// Makes a format hand out tombstones. Returns whether it would have dropped them.
     virtual bool keep_tombstones() = 0;
@@ -87,6 +92,9 @@ class source_ref : public source_port {
     };
     static constexpr bool finds_offsets = requires(Source& it) {
         { it.offset_at(0U, stream::end_of_time) } -> std::same_as<std::uint64_t>;
+    };
+    static constexpr bool tells_end = requires(Source& it) {
+        { it.stable_end(0U) } -> std::same_as<std::uint64_t>;
     };
     static constexpr bool is_format = requires(Source& it) {
         it.keep_tombstones();
@@ -182,6 +190,14 @@ public:
                             [[maybe_unused]] stream::timestamp time) override {
         if constexpr (finds_offsets) return source_.offset_at(p, time);
         return 0;
+    }
+    bool can_find_end() const override { return tells_end || finds_offsets; }
+    std::uint64_t stable_end(std::uint32_t p, stream::timestamp now) override {
+        if constexpr (tells_end) return source_.stable_end(p);
+        // This date fits nanoseconds. A source with seconds in 32 bits overflows, and finds less.
+        constexpr std::chrono::sys_days far_future = std::chrono::January / 1 / 2200;
+        const std::uint64_t present_end = offset_at(p, now);
+        return (std::max)(present_end, offset_at(p, far_future));
     }
 
     bool keep_tombstones() override {

@@ -5,7 +5,6 @@
 
 #include "../../../../stream/checkpointer_events.hpp"
 #include "consumer_context.hpp"
-#include "stable_end.hpp"
 
 #include <algorithm>
 #include <cstdint>
@@ -45,7 +44,7 @@ inline std::vector<std::uint32_t> first_partitions(consumer_context& context,
     return partitions;
 }
 
-/// Throws std::runtime_error if the group must have offsets, and has none.
+/// Throws std::runtime_error if the group has no offset of the topic.
 inline start_offsets starts_of_group(const consumer_context& context, const consumer_topic& topic,
                                      const std::vector<std::uint32_t>& partitions) {
     consumer_group& group = *topic.options.group;
@@ -62,33 +61,18 @@ inline start_offsets starts_of_group(const consumer_context& context, const cons
     const auto* named = dynamic_cast<const named_group*>(&group);
     const std::string name =
         "the consumer group" + (named != nullptr ? ' ' + named->group_name() : "");
-    if (topic.options.requires_group_offsets && starts.empty()) {
+    if (starts.empty()) {
         // A partition that has always been empty has no offset either, so ask for the others.
         std::uint32_t partition = 0;
         while (partition < topic.partitions && !group.committed(partition)) ++partition;
         if (partition == topic.partitions)
             throw std::runtime_error("consumer: " + name + " has no offsets of " + topic.name +
-                                     "; its name may be wrong, or they have expired");
+                                     "; its name may be wrong, or they have expired. To read the "
+                                     "whole topic, leave out starts_at");
     }
     context.log(log_level::warning, "group_has_no_offsets",
                 name + " has no offset of " + missing + ", so reading starts at the beginning");
     return starts;
-}
-
-/// For starts_at_group, which only a job without a checkpoint follows.
-inline start_offsets starts_of_new_job(const consumer_context& context, const consumer_topic& topic,
-                                       const partition_groups& inputs,
-                                       const consumer_restore& from) {
-    std::vector<std::uint32_t> unread;
-    for (const auto& [partition, group] : inputs)
-        if (from.inputs.at(topic.input_of(partition)).position.empty()) unread.push_back(partition);
-    if (from.epoch == 0) return starts_of_group(context, topic, unread);
-    if (!unread.empty() && unread.size() == inputs.size())
-        context.log(log_level::warning, "start_ignored",
-                    topic.input_of(unread.front()) +
-                        " starts at its beginning, since starts_at_group is for a new job; a topic "
-                        "that is added later needs starts_at");
-    return {};
 }
 
 /// A search by time may end too early, so the start skips earlier records up to the present end.
@@ -99,7 +83,7 @@ inline input_start start_at_time(const consumer_context& context, const consumer
     // Only a source that twice answers the first question and not the second counts as refusing.
     for (int round = 0; round < 2 && !end; ++round) {
         found = topic.source->offset_at(partition, time);
-        end = try_stable_end(context, *topic.source, partition, topic.input_of(partition));
+        end = context.try_stable_end(*topic.source, partition, topic.input_of(partition));
     }
     return end && found < *end ? input_start{found, time, *end} : input_start{found};
 }
@@ -108,9 +92,7 @@ inline input_start start_at_time(const consumer_context& context, const consumer
 /// throws stream::source_failure if that cannot tell.
 inline start_offsets find_starts(consumer_context& context, const consumer_topic& topic,
                                  const partition_groups& inputs, const consumer_restore& from) {
-    if (topic.starts_at(topic_start::beginning))
-        return topic.options.starts_at_group ? starts_of_new_job(context, topic, inputs, from)
-                                             : start_offsets();
+    if (topic.starts_at(topic_start::beginning)) return {};
     const std::vector<std::uint32_t> partitions = first_partitions(context, topic, inputs, from);
     if (topic.starts_at(topic_start::group)) return starts_of_group(context, topic, partitions);
 
@@ -120,7 +102,7 @@ inline start_offsets find_starts(consumer_context& context, const consumer_topic
         if (time != nullptr)
             starts[partition] = start_at_time(context, topic, partition, *time);
         else
-            starts[partition] = {topic.source->offset_at(partition, stream::end_of_time)};
+            starts[partition] = {topic.source->stable_end(partition, context.wall)};
     }
     return starts;
 }

@@ -18,7 +18,7 @@ namespace joinery::extras::detail {
 ///
 /// An input holds up a window that others have passed if it is quiet and `idle` does not move it,
 /// or if a record that was written a timeout later still has an earlier time. A backlog is neither.
-/// With idle_follows_inputs, an input also does if its time has stopped and no other advances.
+/// Where idle inputs follow others, one also does if its time has stopped and no other advances.
 class window_watch {
     using clock = consumer_context::clock;
 
@@ -86,8 +86,8 @@ private:
     /// The idle inputs that wait for it may be another worker's.
     const consumer_input* find_stopped(const std::vector<const consumer_input*>& streams,
                                        stream::timestamp greatest) const {
-        const bool has_nothing_to_follow = context_.options.idle_follows_inputs &&
-                                           context_.now > last_progress_ + context_.timeout;
+        const bool has_nothing_to_follow =
+            context_.idle_follows_inputs && context_.now > last_progress_ + context_.timeout;
         if (!has_nothing_to_follow || !aggregates_.held_window_end(stream::start_of_time, greatest))
             return nullptr;
         for (const consumer_input* input : streams)

@@ -1,0 +1,87 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "consumer_context.hpp"
+#include "input_time.hpp"
+#include "lookahead.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <cstdint>
+#include <optional>
+
+namespace joinery::extras::detail {
+
+/// Tells by the following records whether a jump in an input's time is a gap or a wrong timestamp.
+///
+/// A gap must move the watermark before its record is handled, or a session would span it. So the
+/// record waits for the verdict. Without any following record it is believed.
+class outlier_check {
+    using milliseconds = std::chrono::milliseconds;
+
+public:
+    struct verdict {
+        stream::timestamp merge_time; ///< for an outlier, the time of the records after it
+        bool moves_watermark = false;
+    };
+
+    outlier_check(const consumer_context& context, lookahead& reader)
+        : context_(context), reader_(reader) {}
+
+    bool is_pending() const { return is_pending_; }
+    void cancel() { is_pending_ = false; }
+
+    /// `from` is the time that the record's log has reached, with a record that came `pause` ago.
+    void begin(consumer_record& record, stream::timestamp from, milliseconds pause) {
+        from_ = from;
+        to_ = record.event_time;
+        const stream::timestamp least = to_ - input_time::tolerance;
+        outruns_clock_ =
+            from != stream::start_of_time && from + pause < least && least <= context_.present;
+        is_pending_ = true;
+        reader_.hold(record);
+    }
+    /// Nothing while it waits. `time_of` gives a following record's time, or nothing.
+    std::optional<verdict> decide(const auto& time_of) {
+        if (!reader_.read_following(time_of) && expects_more()) return std::nullopt;
+        is_pending_ = false;
+        return count_votes();
+    }
+
+private:
+    /// A producer whose times outrun the clock is loading old data, and will soon write more.
+    static constexpr milliseconds patience{500};
+
+    bool expects_more() {
+        if (reader_.has_source_ended()) return false;
+        const bool is_recent = context_.now < reader_.held()->arrival + patience;
+        return (outruns_clock_ && is_recent && !context_.is_driven) || reader_.is_source_behind();
+    }
+    /// An outlier would make a quarter of the following records late. So a single record that comes
+    /// late after a gap is outvoted. Records that are late anyway have no vote.
+    verdict count_votes() const {
+        const std::uint64_t log = reader_.log();
+        const milliseconds delay = context_.options.delay;
+        stream::timestamp earliest = to_;
+        int votes = 0, late = 0;
+        bool has_other_log = false;
+        reader_.for_each_following([&](const lookahead::held_record& each) {
+            has_other_log = has_other_log || each.log != log;
+            if (each.log != log || !each.time || *each.time < from_ - delay) return;
+            ++votes;
+            if (*each.time < to_ - delay) ++late;
+            earliest = (std::min)(earliest, *each.time);
+        });
+        if (late != 0 && 4 * late >= votes) return {earliest, false};
+        // If the source has turned to another log, the next record of this one moves its time.
+        const bool is_unconfirmed = votes == 0 && has_other_log && reader_.has_unread_records(log);
+        return {to_, !is_unconfirmed};
+    }
+
+    const consumer_context& context_;
+    lookahead& reader_;
+    bool is_pending_ = false, outruns_clock_ = false;
+    stream::timestamp from_, to_;
+};
+
+} // namespace joinery::extras::detail
