@@ -27,8 +27,8 @@ struct consumer_options {
     std::chrono::milliseconds ahead = std::chrono::hours(1);
     /// A partition continues behind records that were removed unread, with a dead letter.
     bool accept_loss = false;
-    /// With which the source reads a new partition. Each keeps its rules for life.
-    stream::job_rules rules = stream::job_rules::v0_6;
+    /// With which a new job reads its sources, for life, and any job its broadcast topics.
+    stream::job_rules rules = stream::job_rules::v1_0;
     /// An idle partition follows the clock in any job. Windows then close while all inputs are
     /// quiet, but the records of a producer that lags by more than `idle` are late.
     bool idle_follows_clock = false;

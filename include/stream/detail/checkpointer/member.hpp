@@ -217,6 +217,8 @@ private:
         }
         for (const auto& each : share_.live_bytes())
             share_.objects[each.first] = all.objects.at(each.first);
+        for (const auto& [name, stored] : all.inputs)
+            if (restore_.first_position.empty()) restore_.first_position = stored.first;
         for (const auto& [name, owner] : current.inputs) {
             if (owner != nobody) restore_.input_owners[name] = owner;
             if (owner != index_) continue;

@@ -90,14 +90,23 @@ public:
         std::map<std::uint32_t, Summary> values;
         if constexpr (!is_derived)
             for (const auto& [group, value] : of.summaries) values[group] = value_of(value);
-        return {of.generation,          of.epoch,
-                std::move(of.members),  of.self,
-                std::move(of.owners),   std::move(of.input_owners),
-                std::move(of.groups),   std::move(of.inputs),
-                std::move(values),      of.watermark,
-                accepted(of.summary),   of.token,
-                of.is_after_end,        of.last_watermark,
-                std::move(of.journals), std::move(of.input_groups)};
+        return {of.generation,
+                of.epoch,
+                std::move(of.members),
+                of.self,
+                std::move(of.owners),
+                std::move(of.input_owners),
+                std::move(of.groups),
+                std::move(of.inputs),
+                std::move(values),
+                of.watermark,
+                accepted(of.summary),
+                of.token,
+                of.is_after_end,
+                of.last_watermark,
+                std::move(of.journals),
+                std::move(of.input_groups),
+                std::move(of.first_position)};
     }
     static checkpoint_committed<Summary> decode(checkpoint_committed<summary_bytes>&& of) {
         return {of.generation, of.epoch, of.kind, of.watermark, accepted(of.summary)};

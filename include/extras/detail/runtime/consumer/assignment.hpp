@@ -29,6 +29,9 @@ public:
     assignment(consumer_context& shared, std::deque<consumer_topic>& topics,
                const consumer_restore& from)
         : context_(shared), unread_(from.inputs) {
+        const std::optional<read_position> stored = read_position::parse(from.first_position);
+        shared.rules =
+            stored ? static_cast<stream::job_rules>(stored->rules) : shared.options.rules;
         for (const auto& each : from.input_groups)
             groups_.try_emplace(each.second, shared, each.second);
         for (consumer_topic& topic : topics) add_inputs(topic, from);

@@ -147,6 +147,7 @@ struct consumer_context {
     }
 
     consumer_options options;
+    stream::job_rules rules = options.rules; ///< of the job, which a new input gets
     /// For each input its latest event time, and how far its files are read.
     stream::keyed_table<std::string, std::pair<std::int64_t, stored_files>> inputs;
     stream::keyed_table<std::uint8_t, std::int64_t> watermarks; ///< one entry for each group

@@ -116,7 +116,8 @@ private:
                 .is_after_end = event.is_after_end,
                 .last_watermark = event.last_watermark,
                 .journals = std::move(event.journals),
-                .input_groups = std::move(event.input_groups)};
+                .input_groups = std::move(event.input_groups),
+                .first_position = std::move(event.first_position)};
     }
     static consumer_commit erase_type(stream::checkpoint_committed<summary>& event) {
         return {event.generation, event.epoch, event.kind, event.watermark,

@@ -29,7 +29,7 @@ public:
           partition_(partition),
           group_(group) {
         const std::string name = topic.input_of(partition);
-        position_.rules = static_cast<std::uint64_t>(context.options.rules);
+        position_.rules = static_cast<std::uint64_t>(context.rules);
         if (!stored.empty()) position_ = read_position::of(name, stored);
         if (const auto found = context.changed_inputs.find(group, name))
             topic.changes.try_emplace(partition, *found);

@@ -69,6 +69,8 @@ public:
         restore.members = {{"driver", ""}};
         restore.owners.resize(key_groups);
         restore.inputs = stored_.inputs;
+        for (const auto& [name, stored] : stored_.inputs)
+            if (restore.first_position.empty()) restore.first_position = stored.position;
         restore.input_groups = stored_.input_groups;
         restore.watermark = restore.last_watermark = stored_.watermark;
         restore.summary = merged_summary();

@@ -49,6 +49,11 @@ struct read_position {
     }
     /// Throws std::runtime_error.
     static read_position of(const std::string& input, std::string_view text) {
+        if (const std::optional<read_position> made = parse(text)) return *made;
+        throw std::runtime_error(
+            "consumer: another program or a later release has written the position of " + input);
+    }
+    static std::optional<read_position> parse(std::string_view text) {
         read_position made;
         bool is_valid = true;
         for (const auto& [name, field] : fields()) {
@@ -62,9 +67,7 @@ struct read_position {
         }
         if (!is_valid || !text.empty() ||
             made.rules > static_cast<std::uint64_t>(stream::detail::newest_rules))
-            throw std::runtime_error("consumer: another program or a later release has written the "
-                                     "position of " +
-                                     input);
+            return std::nullopt;
         return made;
     }
 
