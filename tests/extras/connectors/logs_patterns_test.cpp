@@ -268,9 +268,10 @@ TEST_CASE("logs: a consumer with a plain name counts each line through rotations
 }
 
 TEST_CASE("logs: a consumer counts no file again that has moved to another pattern") {
-    for (const auto& [before, after] : std::vector<std::pair<texts, texts>>{
-             {{"web1*", "web2*"}, {"api*", "web1*", "web2*"}},
-             {{"web1.log", "web2.log"}, {"web2.log", "web1.log"}}}) {
+    for (const auto& [before, after] :
+         std::vector<std::pair<texts, texts>>{{{"web1*", "web2*"}, {"api*", "web1*", "web2*"}},
+                                              {{"web1.log", "web2.log"}, {"web2.log", "web1.log"}},
+                                              {{"web*"}, {"web1*", "web2*"}}}) {
         CAPTURE(after.front());
         const log_folder in;
         for (const std::string name : {"web1", "web2"})

@@ -62,6 +62,7 @@ public:
             saved_time_ = stream::timestamp(std::chrono::milliseconds(found->first));
             files_ = std::move(found->second);
         }
+        source_.note_bookmarks(partition, bookmarks());
         const input_notes notes =
             saved_notes_.offset == cursor_.offset() ? saved_notes_ : input_notes();
         time_.restore(saved_time_, notes);
@@ -279,10 +280,13 @@ private:
             }
         });
     }
+    std::vector<stream::bookmark> bookmarks() const {
+        std::vector<stream::bookmark> all;
+        for (const auto& [file, read] : files_) all.push_back({file, read.first, read.second});
+        return all;
+    }
     void seek() {
-        std::vector<stream::bookmark> files;
-        for (const auto& [file, read] : files_) files.push_back({file, read.first, read.second});
-        cursor_.seek(files);
+        cursor_.seek(bookmarks());
         is_sought_ = true;
         cursor_.check_generation();
     }

@@ -28,6 +28,8 @@ public:
     virtual std::uint32_t refresh() = 0;
     /// These are all partitions that are read from now on.
     virtual void assign(const std::map<std::uint32_t, read_position>& positions) = 0;
+    /// Before any seek, so that no input starts on a file that another one has read.
+    virtual void note_bookmarks(std::uint32_t p, std::vector<stream::bookmark> files) = 0;
     /// Returns whether the last record comes once more, to be compared.
     virtual bool seek(std::uint32_t p, const read_position& at,
                       std::span<const stream::bookmark> files) = 0;
@@ -122,12 +124,15 @@ public:
                     source_.seek(each.first, each.second.value_or(0));
         }
     }
+    void note_bookmarks(std::uint32_t p, std::vector<stream::bookmark> files) override {
+        if (has_files) bookmarks_[p] = std::move(files);
+    }
     bool seek([[maybe_unused]] std::uint32_t p, const read_position& at,
               [[maybe_unused]] std::span<const stream::bookmark> files) override {
         [[maybe_unused]] const auto rules = static_cast<stream::job_rules>(at.rules);
         if constexpr (requires { source_.set_rules(p, rules); }) source_.set_rules(p, rules);
         if constexpr (has_files)
-            source_.resume(p, {at.offset, files, {}, rules});
+            source_.resume(p, {at.offset, files, {}, rules, &bookmarks_});
         else if constexpr (!pushes)
             source_.seek(p, at.has_last() ? at.last : at.offset);
         return compares_records() && at.has_last();
@@ -257,6 +262,7 @@ public:
 private:
     Source& source_;
     partition_offsets assigned_;
+    stream::bookmarks_by_partition bookmarks_;
 };
 
 struct pushed_access {
