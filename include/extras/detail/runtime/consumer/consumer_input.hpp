@@ -345,24 +345,29 @@ private:
         on_jump(log, context_.now - last_record);
     }
     /// Throws stream::bad_field for a record that no handler gets.
-    std::optional<stream::timestamp> time_of(const stream::message& record) const {
+    [[gnu::always_inline]] std::optional<stream::timestamp>
+    time_of(const stream::message& record) const {
+        if (!rejected_offsets_.empty() || !record.problem.empty()) [[unlikely]]
+            check_usable(record);
+        const bool has_time_of = topic_.options.time_of && !is_tombstone(record);
+        return has_time_of ? topic_.options.time_of(record) : record.timestamp;
+    }
+    void check_usable(const stream::message& record) const {
         if (rejected_offsets_.contains(record.offset))
             throw stream::bad_field("an operator has rejected it");
         if (!record.problem.empty()) throw stream::bad_field(std::string(record.problem));
-        const bool has_time_of = topic_.options.time_of && !is_tombstone(record);
-        return has_time_of ? topic_.options.time_of(record) : record.timestamp;
     }
     bool tells_time(const stream::message& record) const {
         return !is_tombstone(record) || !topic_.options.time_of;
     }
-    void move_time(std::uint64_t log) {
+    [[gnu::always_inline]] void move_time(std::uint64_t log) {
         last_timed_ = {next_.offset + 1, next_.event_time};
         const stream::timestamp time = time_.limited_by_clock(next_.event_time);
         if (log != 0 && !logs_.on_record(log, time, context_.now)) list_logs();
         time_.raise(log != 0 ? logs_.time() : time);
     }
 
-    void on_jump(std::uint64_t log, consumer_context::clock::duration pause) {
+    [[gnu::noinline]] void on_jump(std::uint64_t log, consumer_context::clock::duration pause) {
         const stream::timestamp from = (std::max)(time_.latest(), logs_.time_of(log));
         if (next_.event_time <= from + input_time::tolerance) return move_time(log);
         merge_time_ = from;

@@ -42,7 +42,8 @@ public:
     record_set& records_of(const std::string& input) { return records_[input]; }
 
     /// `known` is records_of() the record's input. Throws replay_needed, with the handler's error.
-    void call(const auto& handler, const auto& record, record_set& known, clock::time_point now) {
+    [[gnu::always_inline]] void call(const auto& handler, const auto& record, record_set& known,
+                                     clock::time_point now) {
         if (now < logs_all_until_ || (!known.empty() && known.contains(id_of(record)))) [[unlikely]]
             return call_with_log(handler, record, now);
         const std::uint64_t writes = state_.writes;
@@ -71,7 +72,8 @@ private:
         const stream::bookmark& in_file = record.bookmark;
         return {in_file.file, in_file.file != 0 ? in_file.end : record.offset};
     }
-    void call_with_log(const auto& handler, const auto& record, clock::time_point now) {
+    [[gnu::noinline]] void call_with_log(const auto& handler, const auto& record,
+                                         clock::time_point now) {
         stream::detail::keyed::undo_log& transaction = state_.transaction;
         transaction.begin();
         try {

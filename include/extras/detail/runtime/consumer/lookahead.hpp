@@ -45,7 +45,7 @@ public:
     /// Moves on to the next record.
     std::optional<stream::message> poll() {
         if (count_ != 0) [[unlikely]] {
-            first_ = (first_ + 1) % capacity;
+            first_ = place_of(1);
             if (--count_ != 0) return at(0).copy.get();
             if (failure_) std::rethrow_exception(std::exchange(failure_, nullptr));
         }
@@ -70,8 +70,8 @@ public:
     }
 
     /// Lets the views of the current record outlast further reading.
-    void hold(stream::message& current) {
-        if (count_ == 0) current = add(current).copy.get();
+    void hold(stream::message& current, stream::timestamp time) {
+        if (count_ == 0) current = add(current, time).copy.get();
     }
     /// Returns false if there is room for more than the source has now. Precondition: hold().
     bool read_following(const auto& time_of) {
@@ -84,7 +84,7 @@ public:
                 break;
             }
             if (!record) return false;
-            add(*record).time = time_of(*record);
+            add(*record, time_of(*record));
         }
         return true;
     }
@@ -103,6 +103,8 @@ public:
 
     /// Whether the source has got past the record after the current one.
     bool is_ahead() const { return count_ > 1 || failure_; }
+    /// Whether the copies are of one log, and their times never fall.
+    bool is_sorted() const { return sorted_ >= count_; }
     void for_each_following(const auto& visit) const {
         for (std::size_t index = 1; index < count_; ++index) visit(at(index));
     }
@@ -124,17 +126,24 @@ public:
 private:
     static constexpr std::size_t capacity = 1 + max_following;
 
-    held_record& at(std::size_t index) const { return (*ring_)[(first_ + index) % capacity]; }
-    held_record& add(const stream::message& record) {
+    std::size_t place_of(std::size_t index) const {
+        return first_ + index < capacity ? first_ + index : first_ + index - capacity;
+    }
+    held_record& at(std::size_t index) const { return (*ring_)[place_of(index)]; }
+    held_record& add(const stream::message& record, std::optional<stream::timestamp> time) {
         if (!ring_) ring_ = std::make_unique<std::array<held_record, capacity>>();
         held_record& added = at(count_);
         added.copy.assign(record);
         added.place = source_.place(partition_, record.offset);
         added.source_headers = source_.source_headers(partition_, record).size();
         added.log = source_.log_of(partition_);
-        added.time.reset();
+        added.time = time;
         added.awaited_end.reset();
         added.arrival = context_.now;
+        const held_record* const last = count_ != 0 ? &at(count_ - 1) : nullptr;
+        const bool is_in_order =
+            last != nullptr && last->log == added.log && last->time && time >= last->time;
+        sorted_ = is_in_order ? sorted_ + 1 : 1;
         ++count_;
         return added;
     }
@@ -144,6 +153,7 @@ private:
     std::uint32_t partition_;
     std::unique_ptr<std::array<held_record, capacity>> ring_;
     std::size_t first_ = 0, count_ = 0;
+    std::size_t sorted_ = 0; ///< so many of the last copies are of one log, and in order
     std::exception_ptr failure_;
 };
 

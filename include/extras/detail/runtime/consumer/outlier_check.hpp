@@ -39,13 +39,13 @@ public:
         outruns_clock_ =
             from != stream::start_of_time && from + pause < least && least <= context_.present;
         is_pending_ = true;
-        reader_.hold(record);
+        reader_.hold(record, to_);
     }
     /// Nothing while it waits. `time_of` gives a following record's time, or nothing.
     std::optional<verdict> decide(const auto& time_of) {
         if (!reader_.read_following(time_of) && expects_more()) return std::nullopt;
         is_pending_ = false;
-        return count_votes();
+        return reader_.is_sorted() ? verdict{to_, true} : count_votes();
     }
 
 private:
