@@ -177,6 +177,7 @@ TEST_CASE_FIXTURE(consumer_job, "topics that grow apart are a problem until they
 }
 
 TEST_CASE_FIXTURE(consumer_job, "a job keeps up with bad records whose handler has changed state") {
+    options.interval = 1h; // the replay is committed at once
     lines expected;
     for (int count = 1; count <= 1000; ++count) {
         clicks.all[0].records.insert(clicks.all[0].records.end(), {{1, "a"}, {1, "bad"}});
@@ -188,8 +189,11 @@ TEST_CASE_FIXTURE(consumer_job, "a job keeps up with bad records whose handler h
         if (click.bytes == "bad") click.text("missing");
     });
     one.start();
-    CHECK(one.delivers(expected));
-    CHECK(one.reaches([&] { return letters().size() == 1000; }));
+    CHECK(one.reaches([&] { return !letters().empty(); }));
+    REQUIRE(one.reaches([&] { return one.handled == 2002; }));
+    one.stop();
+    CHECK(rows() == expected);
+    CHECK(letters().size() == 1000);
     CHECK(logs("handler_undone", "offset 1 of the input clicks/0"));
 }
 

@@ -22,7 +22,9 @@ struct fetching_topic : extras::test_topic {
         }
         return polled_offset(p) < fetched ? test_topic::poll_message(p) : std::nullopt;
     }
+    bool is_unreachable(std::uint32_t) const { return is_away; }
 
+    bool is_away = false;
     std::uint64_t fetched = ~std::uint64_t{0};
     std::uint64_t unreadable = ~std::uint64_t{0};
 };
@@ -139,12 +141,81 @@ TEST_CASE("a record waits for those that the source is still to fetch, and a com
         job.test.crash();
         CHECK(job.test.loop().watermark(0) <= noon);
     }
-    job.test.advance_clock(1min);
-    job.test.advance_clock(1s);
-    CHECK(has_logged(job.test, "input_stalled"));
+    job.test.advance_clock(10s);
     job.clicks.fetched = 4;
     CHECK(job.end() == lines{"a3", "outlier1"});
     CHECK(job.test.dead_letters().empty());
+}
+
+TEST_CASE("a record does not wait for good for a source that stays behind") {
+    session_job job;
+    job.test.set_clock(noon + 48h);
+    for (const seconds time : {0h, 2h, 4h}) job.click(time);
+    job.clicks.fetched = 2;
+    SUBCASE("if that is unreachable") { job.clicks.is_away = true; }
+    SUBCASE("after the timeout") {
+        for (int left = 33; left > 0; --left) job.test.advance_clock(1s);
+        CHECK(has_logged(job.test, "input_stalled"));
+    }
+    job.test.commit();
+    CHECK(job.test.rows() == lines{"a1"});
+}
+
+TEST_CASE("a straggler right after a gap does not hide the gap") {
+    session_job job;
+    job.click(0min);
+    job.test.commit();
+    job.click(120min);
+    job.click(119min, "b");
+    CHECK(job.end() == lines{"a1", "b1", "a1"});
+}
+
+TEST_CASE("a record that leads those of a slower producer joins with its row") {
+    for (const auto lag : {10ms, 5000ms, 600'000ms}) {
+        extras::consumer_driver<std::string> test;
+        auto &rows = test.topic(1), &orders = test.topic(1);
+        const auto known = test.state().table<std::string, int>(1);
+        test.loop().read("rows", rows, [=](const auto& row) { known.put(0, row.key); },
+                         {.is_table = true});
+        test.loop().read("orders", orders, [&](const consumer_record& order) {
+            if (order.key != "slow")
+                test.output().emit(0, known.contains(0, order.key) ? "+" : "-");
+        });
+        for (int i = 0; i < 20; ++i) {
+            const timestamp time = noon + i * 10s;
+            rows.push(0, {std::to_string(i), "", time - 5ms});
+            orders.push(0, {std::to_string(i), "", time});
+            for (int left = 8; left > 0; --left) orders.push(0, {"slow", "", time - lag});
+        }
+        test.end();
+        CHECK(test.rows() == lines(20, "+"));
+    }
+}
+
+TEST_CASE("a restore does not forget the lag of a producer") {
+    windowed_job job({.partitions = 1});
+    job.test.set_clock(noon);
+    job.run_for(5min, 10s, [&](seconds now) {
+        job.click(0, now - 10min);
+        if (now != 30s) return;
+        job.commit();
+        job.test.crash();
+        job.click(0, now + 59min);
+    });
+    CHECK(job.test.dead_letters().empty());
+}
+
+TEST_CASE("bad records confirm no outlier, and good ones among them still close windows") {
+    for (const std::optional<timestamp> bad_time : {std::optional<timestamp>(), {noon + 100h}}) {
+        windowed_job job({.partitions = 1});
+        job.test.set_clock(noon + 72h);
+        for (const seconds time : {0s, 86400s, 60s, 120s, 180s}) {
+            job.click(0, time);
+            for (int left = 8; left > 0; --left) job.clicks.push(0, {.timestamp = bad_time});
+        }
+        CHECK(job.commit() == lines{"0:1/1", "60:1/1"});
+        CHECK(job.test.dead_letters().size() == 40);
+    }
 }
 
 TEST_CASE("the windows of a producer whose clock is ahead close by the consumer's clock") {

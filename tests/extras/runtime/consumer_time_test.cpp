@@ -320,6 +320,16 @@ TEST_CASE("without totals, an idle input follows the other inputs of its key gro
                     std::invalid_argument);
 }
 
+TEST_CASE("a key group that has only one of two streams follows the clock") {
+    extras::consumer_driver<std::string> test(with_idle);
+    test.loop().read("clicks", test.topic(2), [](const consumer_record&) {});
+    test.loop().read("returns", test.topic(1), [](const consumer_record&) {});
+    test.set_clock(noon);
+    test.advance_clock(1min);
+    CHECK(test.loop().watermark(0) == stream::start_of_time);
+    CHECK(test.loop().watermark(1) == noon + 50s);
+}
+
 TEST_CASE("with one stream and no totals, an idle input follows the clock") {
     extras::consumer_driver<std::string> test(with_idle);
     test.loop().read("clicks", test.topic(2), [](const consumer_record&) {});

@@ -9,9 +9,9 @@ BUGS: dict[str, list[Edit]] = {
     "period_starts_at_restore": instead(
         "periodic_timer.hpp", "stored.value_or(this_period())", "this_period()"),
     "idle_wait_starts_at_restore": before(
-        TIME, "if (!context_.idle_follows_inputs) return;", "last_record_ = context_.now; return;"),
+        TIME, "if (!follows_inputs_) return;", "last_record_ = context_.now; return;"),
     "idle_follows_clock": before(
-        TIME, "if (!context_.idle_follows_inputs) latest_",
+        TIME, "if (!follows_inputs_) latest_",
         "latest_ = (std::max)(latest_, context_.wall - options().idle);"),
     "first_to_resume_is_followed": instead(
         TIME, "context_.now >= candidate_since_ + options().idle", "true"),

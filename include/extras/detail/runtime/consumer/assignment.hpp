@@ -100,7 +100,7 @@ public:
 
     bool is_time_up() const { return context_.read_clock() >= context_.now + max_turn; }
     /// Gives the groups a turn, for a few milliseconds. Returns the number of records and timers.
-    std::size_t advance(bool must_drain) {
+    std::size_t advance() {
         if (context_.now >= next_maintenance_) {
             next_maintenance_ = context_.now + std::chrono::milliseconds(250);
             for_each_input(&consumer_input::maintain);
@@ -111,7 +111,7 @@ public:
             if (next == groups_.end()) next = groups_.begin();
             last_turn_ = next->first;
             context_.expect_group(next->first);
-            const std::size_t count = give_turn(next->second, must_drain);
+            const std::size_t count = give_turn(next->second);
             context_.check_group();
             done += count;
             if (count == 0) continue;
@@ -174,11 +174,11 @@ private:
 
     // Slow handlers must not hold up a barrier, and fast ones cannot afford the clock each time.
     // So it is read after slices of 1, 1, 2, 4 and then 8 records.
-    std::size_t give_turn(input_group& group, bool must_drain) const {
+    std::size_t give_turn(input_group& group) const {
         for (std::size_t done = 0;;) {
             const std::size_t slice = std::clamp<std::size_t>(done, 1, records_in_slice);
             std::size_t count = context_.clock_timers.empty() ? 0 : group.fire_clock_timers(slice);
-            count += group.advance(slice, must_drain);
+            count += group.advance(slice);
             done += count;
             if (count < slice || done >= records_in_turn || is_time_up()) return done;
         }

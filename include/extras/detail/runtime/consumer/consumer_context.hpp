@@ -163,8 +163,10 @@ struct consumer_context {
     std::optional<handler_call> failed_call; ///< whose exception is under way
     /// A topic that every worker reads can confirm its end; a record waits for that confirmation.
     bool confirms_broadcasts = false, needs_confirmation = false;
-    bool idle_follows_inputs = false; ///< otherwise the clock
-    bool is_driven = false;           ///< no record comes during a turn
+    /// In the key groups below this number idle inputs follow others, and in the rest the clock.
+    std::uint32_t following_groups = 0;
+    bool is_driven = false;  ///< no record comes during a turn
+    bool must_drain = false; ///< a client that cannot be paused has pushed too much
     handler_undo undo;
 
     std::function<void(std::uint32_t group, const stream::dead_letter&)> reject;
@@ -177,6 +179,7 @@ struct consumer_context {
     clock::time_point now;
     stream::timestamp wall;
     stream::timestamp present; ///< for event times: the wall clock, unless a driver has none
+    stream::timestamp latest_accepted; ///< `ahead` past the present
 
 private:
     stream::detail::keyed::state_core& core_;

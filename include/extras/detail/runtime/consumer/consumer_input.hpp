@@ -54,7 +54,7 @@ public:
           had_ended_(stored.has_ended),
           has_ended_(stored.has_ended),
           saved_notes_(shared.notes.find(group, name_).value_or(input_notes())),
-          time_(shared),
+          time_(shared, group < shared.following_groups),
           last_progress_(shared.now) {
         next_.partition = partition;
         next_.group = group;
@@ -164,15 +164,8 @@ public:
         try {
             context_.undo.call(is_tombstone(next_) ? topic_.options.on_tombstone : topic_.on_record,
                                next_, undone_records_, context_.now);
-        } catch (const stream::bad_field& wrong) {
-            reject(stream::dead_reason::bad, wrong.what());
-        } catch (const replay_needed& wrong) {
-            throw replay_needed(
-                "the handler has changed state and then found " + this_call().text() + " bad: " +
-                std::string(wrong.what()).substr(0, consumer_context::max_logged_detail));
         } catch (...) {
-            note_failure();
-            throw;
+            on_handler_exception();
         }
         pass();
         if (reader_.is_ahead()) read(); // without a next record, a barrier trusts the source
@@ -246,6 +239,22 @@ private:
     static constexpr int max_skipped = 64; ///< in one call, so that the loop goes on
     static constexpr std::chrono::seconds retry_period{5};
 
+    /// Returns if the record is now a dead letter.
+    [[gnu::noinline]] void on_handler_exception() const {
+        try {
+            throw;
+        } catch (const stream::bad_field& wrong) {
+            reject(stream::dead_reason::bad, wrong.what());
+        } catch (const replay_needed& wrong) {
+            const std::string error = wrong.what();
+            throw replay_needed("the handler has changed state and then found " +
+                                this_call().text() +
+                                " bad: " + error.substr(0, consumer_context::max_logged_detail));
+        } catch (...) {
+            note_failure();
+            throw;
+        }
+    }
     bool is_passed(const handler_undo::record_id& record) const {
         const auto [file, place] = record;
         if (file == 0) return place < cursor_.offset();
@@ -326,7 +335,7 @@ private:
             note_failure();
             throw;
         }
-        if (next_.event_time > context_.present + context_.options.ahead)
+        if (next_.event_time > context_.latest_accepted)
             return pass_unusable(stream::dead_reason::future, "its time is too far past the clock");
         has_next_ = true;
         merge_time_ = next_.event_time;
@@ -338,10 +347,10 @@ private:
         }
         const auto last_record = time_.last_record();
         time_.on_record();
-        if (source_.is_unordered(partition())) return;
-        const std::uint64_t log = reader_.log();
+        if (has_logs_ && source_.is_unordered(partition())) return;
+        const std::uint64_t log = has_logs_ ? reader_.log() : 0;
         if (next_.event_time <= time_.latest() + input_time::tolerance) [[likely]]
-            return move_time(log);
+            return move_time(log, next_.event_time);
         on_jump(log, context_.now - last_record);
     }
     /// Throws stream::bad_field for a record that no handler gets.
@@ -360,16 +369,17 @@ private:
     bool tells_time(const stream::message& record) const {
         return !is_tombstone(record) || !topic_.options.time_of;
     }
-    [[gnu::always_inline]] void move_time(std::uint64_t log) {
-        last_timed_ = {next_.offset + 1, next_.event_time};
-        const stream::timestamp time = time_.limited_by_clock(next_.event_time);
+    [[gnu::always_inline]] void move_time(std::uint64_t log, stream::timestamp reached) {
+        last_timed_ = {next_.offset + 1, reached};
+        const stream::timestamp time = time_.limited_by_clock(reached);
         if (log != 0 && !logs_.on_record(log, time, context_.now)) list_logs();
         time_.raise(log != 0 ? logs_.time() : time);
     }
 
     [[gnu::noinline]] void on_jump(std::uint64_t log, consumer_context::clock::duration pause) {
         const stream::timestamp from = (std::max)(time_.latest(), logs_.time_of(log));
-        if (next_.event_time <= from + input_time::tolerance) return move_time(log);
+        if (next_.event_time <= from + input_time::tolerance)
+            return move_time(log, next_.event_time);
         merge_time_ = from;
         jump_.begin(next_, from, std::chrono::ceil<std::chrono::milliseconds>(pause));
         check_jump();
@@ -377,7 +387,8 @@ private:
     void check_jump() {
         const auto time_or_nothing = [&](const stream::message& record) {
             try {
-                return tells_time(record) ? time_of(record) : std::nullopt;
+                const auto time = tells_time(record) ? time_of(record) : std::nullopt;
+                return time <= context_.latest_accepted ? time : std::nullopt;
             } catch (...) { // it throws again in the record's turn
                 return std::optional<stream::timestamp>();
             }
@@ -385,7 +396,7 @@ private:
         const auto verdict = jump_.decide(time_or_nothing);
         if (!verdict) return;
         merge_time_ = verdict->merge_time;
-        if (verdict->moves_watermark) move_time(reader_.log());
+        if (verdict->reached) move_time(reader_.log(), *verdict->reached);
     }
 
     bool is_before_start() {
@@ -445,7 +456,7 @@ private:
     }
     void note_failure() const { context_.failed_call = this_call(); }
     void watch_progress() {
-        const std::uint64_t offset = next_offset();
+        const std::uint64_t offset = jump_.is_pending() ? reader_.polled_offset() : next_offset();
         const bool has_moved = std::exchange(watched_offset_, offset) != offset;
         if (has_moved || (has_next_ && !jump_.is_pending()) || is_held_ || !problem_.empty() ||
             !is_awaited())
@@ -492,6 +503,7 @@ private:
     consumer_context& context_;
     consumer_topic& topic_;
     source_port& source_;
+    const bool has_logs_ = source_.has_logs();
     std::string name_;
     input_counts& counts_;
     const std::set<std::uint64_t>& rejected_offsets_ = context_.rejected_records[name_];

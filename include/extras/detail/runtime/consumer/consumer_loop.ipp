@@ -7,6 +7,7 @@
 #include "consumer_loop.hpp"
 #include "consumer_monitor.hpp"
 #include "periodic_timer.hpp"
+#include "topic_partitions.hpp"
 
 #include <algorithm>
 #include <any>
@@ -116,10 +117,6 @@ public:
             for (std::uint32_t partition = 0; partition < topic.partitions; ++partition)
                 options.tied_inputs[topic.input_of(partition)] = partition % key_groups_;
         }
-        const auto is_stream = [](const consumer_topic& each) { return !each.options.is_table; };
-        const bool has_others = aggregates_ || std::ranges::count_if(topics_, is_stream) > 1;
-        context_.idle_follows_inputs = has_others && context_.options.idle.count() != 0 &&
-                                       !context_.options.idle_follows_clock;
         return options;
     }
     void start(checkpoints_port& checkpoints) override { checkpoints_ = &checkpoints; }
@@ -129,6 +126,7 @@ public:
         context_.now = context_.read_clock();
         context_.wall = wall;
         context_.present = has_clock_ ? wall : stream::end_of_time;
+        context_.latest_accepted = context_.present + context_.options.ahead;
         if (!has_started()) return read_broadcasts();
         while (handle(checkpoints_->poll({}))) {}
         if (has_exited_) return true;
@@ -239,19 +237,10 @@ private:
             require(topic.source->can_find_offsets(),
                     "a start at a time needs a source with offset_at");
     }
-    /// Why a key's records are in several key groups of a job with tables; empty if they are not.
-    std::string partition_mismatch() const {
-        if (!stream::detail::keyed::access::core_of(state_).has_program_tables()) return {};
-        const consumer_topic& first = topics_.front();
-        for (const consumer_topic& other : topics_) {
-            const bool fold_alike =
-                first.partitions % key_groups_ == 0 && other.partitions % key_groups_ == 0;
-            if (other.partitions == first.partitions || fold_alike) continue;
-            return first.name + " has " + std::to_string(first.partitions) + " partitions and " +
-                   other.name + " has " + std::to_string(other.partitions) +
-                   ", so their keys do not meet";
-        }
-        return {};
+    /// Empty in a job without tables.
+    std::string mismatch() const {
+        const bool has_tables = stream::detail::keyed::access::core_of(state_).has_program_tables();
+        return has_tables ? partition_mismatch(topics_, key_groups_) : "";
     }
 
     bool are_broadcasts_read() const {
@@ -299,11 +288,12 @@ private:
         const bool had_ended = inputs_->has_ended();
         allow_handlers(true);
         const bool has_windows = aggregates_ && aggregates_->handle_windows(*inputs_);
-        const std::size_t handled = inputs_->advance(is_congested());
+        context_.must_drain = is_congested();
+        const std::size_t handled = inputs_->advance();
         monitor_.on_handled(handled);
         const bool has_worked = handled != 0 || has_windows;
         allow_handlers(false);
-        if (has_windows || (has_worked && context_.is_full()) ||
+        if (context_.undo.take_replay_end() || has_windows || (has_worked && context_.is_full()) ||
             (!had_ended && inputs_->has_ended()))
             checkpoints_->request_epoch();
         return confirm_broadcasts() || has_worked;
@@ -353,7 +343,7 @@ private:
                 checkpoints_->add_tied_input(topic.input_of(topic.partitions),
                                              topic.partitions % key_groups_);
         }
-        const std::string former = std::exchange(mismatch_, partition_mismatch());
+        const std::string former = std::exchange(mismatch_, mismatch());
         if (!mismatch_.empty() && mismatch_ != former)
             context_.log(log_level::warning, "partitions_differ", mismatch_);
     }
@@ -366,9 +356,12 @@ private:
         }
         consumer_restore from = std::move(*std::exchange(restoring_, std::nullopt));
         context_.undo.on_restored(context_.now);
-        if (const std::string mismatch = partition_mismatch(); from.epoch == 0 && !mismatch.empty())
-            throw std::runtime_error("consumer: " + mismatch + ". Add partitions to the smaller " +
+        if (from.epoch == 0 && !mismatch().empty())
+            throw std::runtime_error("consumer: " + mismatch() +
+                                     ". Add partitions to the smaller " +
                                      "topic, or read unrelated topics in two new jobs");
+        if (context_.options.idle.count() != 0 && !context_.options.idle_follows_clock)
+            context_.following_groups = aggregates_ ? key_groups_ : groups_of_two_streams(topics_);
         try {
             inputs_.emplace(context_, topics_, from);
         } catch (const stream::source_failure& failed) {

@@ -59,9 +59,13 @@ public:
 
     /// From a replay_needed until the restore.
     bool is_recovering() const { return failed_at_.has_value(); }
+    /// Whether a replay has passed its record since the last call. A commit should follow at once,
+    /// or the next such record may discard the epoch again.
+    bool take_replay_end() { return std::exchange(has_ended_replay_, false); }
     void on_restored(clock::time_point now) {
         if (failed_at_) period_ = std::clamp(now - *failed_at_, min_period, max_period);
         failed_at_.reset();
+        logs_all_until_ = clock::time_point::min();
     }
 
 private:
@@ -79,6 +83,7 @@ private:
         try {
             handler(record);
         } catch (const stream::bad_field&) {
+            has_ended_replay_ = has_ended_replay_ || now >= logs_all_until_;
             if (transaction.has_changes()) logs_all_until_ = now + period_;
             transaction.undo();
             throw;
@@ -92,6 +97,7 @@ private:
     stream::detail::keyed::state_core& state_;
     std::map<std::string, record_set> records_;
     std::optional<clock::time_point> failed_at_;
+    bool has_ended_replay_ = false;
     clock::duration period_ = min_period;
     clock::time_point logs_all_until_ = clock::time_point::min();
 };

@@ -60,13 +60,12 @@ public:
         return watermark_ >= call.time && std::ranges::none_of(context_.timers, is_due);
     }
 
-    /// Handles so many records and timers at most, and returns their number. With `must_drain` it
-    /// waits for no input.
-    std::size_t advance(std::size_t most, bool must_drain) {
+    /// Handles so many records and timers at most, and returns their number.
+    std::size_t advance(std::size_t most) {
         std::size_t done = 0;
         for (; done < most && !inputs.empty() && !context_.is_full(); ++done) {
             const survey found = peek_all();
-            const bool is_blocked = must_wait(found, must_drain);
+            const bool is_blocked = must_wait(found);
             advance_watermark(found, is_blocked);
             if (fire_timer()) continue;
             has_ended_ = found.earliest == nullptr && !found.lacks_record;
@@ -101,12 +100,12 @@ public:
     std::optional<stream::timestamp> progress() const { return progress_; }
     /// Lets the idle inputs follow the progress of others.
     void follow(std::optional<stream::timestamp> progress) {
-        if (!progress || !context_.idle_follows_inputs) return;
+        if (!progress || !follows_inputs()) return;
         for (consumer_input& input : inputs) input.time().on_progress_elsewhere(*progress);
     }
     /// At a barrier.
     void save() {
-        if (context_.idle_follows_inputs) take_progress();
+        if (follows_inputs()) take_progress();
         if (std::exchange(saved_, watermark_) != watermark_)
             context_.watermarks.put(id_, 0, watermark_.time_since_epoch().count());
     }
@@ -128,6 +127,7 @@ private:
         stream::timestamp time;
     };
 
+    bool follows_inputs() const { return id_ < context_.following_groups; }
     void take_progress() {
         progress_.reset();
         for (consumer_input& input : inputs) {
@@ -160,10 +160,10 @@ private:
         }
         return found;
     }
-    bool must_wait(const survey& found, bool must_drain) {
+    bool must_wait(const survey& found) {
         if (found.earliest == nullptr) return false;
         return found.has_stopped_input || found.earliest->awaits_following() ||
-               (found.lacks_record && !must_drain &&
+               (found.lacks_record && !context_.must_drain &&
                 merge_wait_.must_wait(inputs, *found.earliest, context_.now));
     }
     void advance_watermark(const survey& found, bool is_blocked) {

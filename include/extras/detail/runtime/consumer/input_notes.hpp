@@ -26,7 +26,6 @@ inline std::optional<stream::timestamp> from_stored(stored_time time) {
 /// What a checkpoint has of an input beside its position and its watermark. The notes hold only
 /// while the position is at `offset`, since a seek and checkpoints of 0.7 leave them as they were.
 /// input_time explains the times, and input_start the two fields `start_*`.
-/// `previous` is unused. It stays, since workers compare the table's layout with the stored one.
 struct input_notes {
     using times_by_log = std::map<std::uint64_t, std::int64_t>;
     BOOST_HANA_DEFINE_STRUCT(input_notes, (std::uint64_t, offset), (times_by_log, previous),
@@ -34,6 +33,14 @@ struct input_notes {
                              (std::int64_t, candidate_ms), (stored_time, last_progress),
                              (stored_time, start_time), (std::uint64_t, start_limit));
     bool operator==(const input_notes&) const = default;
+
+    // The producer's lag is an entry of `previous`, since workers of 0.9 refuse a further field.
+    // The other entries are theirs, by the ids of logs.
+    static constexpr std::uint64_t lag_key = 1;
+    std::chrono::milliseconds lag() const {
+        return std::chrono::milliseconds(previous.contains(lag_key) ? previous.at(lag_key) : 0);
+    }
+    void set_lag(std::chrono::milliseconds lag) { previous[lag_key] = lag.count(); }
 };
 
 /// Where an input without a position begins.

@@ -28,12 +28,14 @@ public:
     /// A record may move the time by so much, and so far past the clock, without a check.
     static constexpr std::chrono::seconds tolerance{1};
 
-    explicit input_time(const consumer_context& context) : context_(context) {}
+    input_time(const consumer_context& context, bool follows_inputs)
+        : context_(context), follows_inputs_(follows_inputs) {}
 
     void restore(stream::timestamp latest, const input_notes& stored) {
         latest_ = latest;
+        lag_ = stored.lag();
         last_record_ = context_.now - milliseconds(stored.quiet_ms);
-        if (!context_.idle_follows_inputs) return;
+        if (!follows_inputs_) return;
         idle_barriers_ = is_idle() ? 2 : 0;
         candidate_ = from_stored(stored.candidate);
         candidate_since_ = context_.now - milliseconds(stored.candidate_ms);
@@ -49,7 +51,6 @@ public:
         if (!unmoved_since_) unmoved_since_ = context_.now;
         idle_barriers_ = 0;
         candidate_.reset();
-        has_had_record_ = true;
     }
     /// From now on a record's age is the lag of its producer, and not that of this reader.
     void on_backlog_read() { is_live_ = true; }
@@ -57,7 +58,7 @@ public:
     /// present, less the producer's lag. After several in a row the producer no longer lags.
     stream::timestamp limited_by_clock(stream::timestamp time) {
         if (time <= context_.present + tolerance) [[likely]] {
-            if (is_live_) lag_ = context_.present - time;
+            if (is_live_) lag_ = context_.wall - time;
             records_ahead_ = 0;
             return time;
         }
@@ -83,7 +84,7 @@ public:
     /// `time` is the least progress of the inputs that have made any in the last epoch. It counts
     /// if this input was idle when that began, since otherwise all may have stopped together.
     void on_progress_elsewhere(stream::timestamp time) {
-        const bool has_no_time = latest_ == stream::start_of_time && !has_had_record_;
+        const bool has_no_time = latest_ == stream::start_of_time && !unmoved_since_;
         if (idle_barriers_ < 2 && !has_no_time) return;
         last_progress_ = time;
         if (!candidate_) candidate_since_ = context_.now;
@@ -93,7 +94,7 @@ public:
     void on_caught_up() {
         last_caught_up_ = context_.now;
         if (!is_idle()) return;
-        if (!context_.idle_follows_inputs)
+        if (!follows_inputs_)
             latest_ = (std::max)(latest_, context_.wall - options().idle);
         else if (candidate_ && context_.now >= candidate_since_ + options().idle)
             take_candidate();
@@ -112,6 +113,7 @@ public:
     }
 
     void save(input_notes& into) const {
+        if (lag_ > tolerance) into.set_lag(lag_);
         into.quiet_ms = waited_since(last_record_);
         if (!candidate_) return;
         into.candidate = to_stored(candidate_);
@@ -136,8 +138,9 @@ private:
     }
 
     const consumer_context& context_;
+    bool follows_inputs_;
     stream::timestamp latest_ = stream::start_of_time; ///< also of the record that is read ahead
-    bool has_had_record_ = false, is_live_ = false;
+    bool is_live_ = false;
     milliseconds lag_{0};   ///< of the last record that was not ahead of the clock
     int records_ahead_ = 0; ///< in a row
     bool has_progressed_ = false;

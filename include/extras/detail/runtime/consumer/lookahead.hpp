@@ -88,15 +88,20 @@ public:
         }
         return true;
     }
-    bool has_source_ended() const { return source_.ended(partition_); }
+    bool may_get_more() const {
+        return !source_.ended(partition_) && !source_.is_unreachable(partition_);
+    }
+    /// The source has handed out all records before this offset. Precondition: hold().
+    std::uint64_t polled_offset() const {
+        return (std::max)(at(count_ - 1).copy.get().offset + 1, source_.polled_offset(partition_));
+    }
     /// Whether the source is still to fetch a record that it had when the current one was read. So
     /// a producer that always has an open transaction delays a record by one transaction.
     bool is_source_behind() {
         const std::optional<std::uint64_t> end = source_.end_offset(partition_);
         for (std::size_t index = 0; index < count_; ++index)
             if (!at(index).awaited_end) at(index).awaited_end = end;
-        const std::uint64_t polled =
-            (std::max)(at(count_ - 1).copy.get().offset + 1, source_.polled_offset(partition_));
+        const std::uint64_t polled = polled_offset();
         if (at(0).awaited_end && polled >= *at(0).awaited_end) return false;
         return source_.is_awaited(partition_, polled);
     }

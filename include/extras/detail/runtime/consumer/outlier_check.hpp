@@ -7,8 +7,10 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <utility>
 
 namespace joinery::extras::detail {
 
@@ -21,8 +23,8 @@ class outlier_check {
 
 public:
     struct verdict {
-        stream::timestamp merge_time; ///< for an outlier, the time of the records after it
-        bool moves_watermark = false;
+        stream::timestamp merge_time;             ///< among the records of other inputs
+        std::optional<stream::timestamp> reached; ///< what the input's time may move to
     };
 
     outlier_check(const consumer_context& context, lookahead& reader)
@@ -45,7 +47,7 @@ public:
     std::optional<verdict> decide(const auto& time_of) {
         if (!reader_.read_following(time_of) && expects_more()) return std::nullopt;
         is_pending_ = false;
-        return reader_.is_sorted() ? verdict{to_, true} : count_votes();
+        return reader_.is_sorted() ? verdict{to_, to_} : count_votes();
     }
 
 private:
@@ -53,35 +55,44 @@ private:
     static constexpr milliseconds patience{500};
 
     bool expects_more() {
-        if (reader_.has_source_ended()) return false;
-        const bool is_recent = context_.now < reader_.held()->arrival + patience;
-        return (outruns_clock_ && is_recent && !context_.is_driven) || reader_.is_source_behind();
+        const auto waited = context_.now - reader_.held()->arrival;
+        if (context_.must_drain || waited > context_.timeout || !reader_.may_get_more())
+            return false;
+        return (outruns_clock_ && waited < patience && !context_.is_driven) ||
+               reader_.is_source_behind();
     }
     /// An outlier would make a quarter of the following records late. So a single record that comes
     /// late after a gap is outvoted. Records that are late anyway have no vote.
-    verdict count_votes() const {
+    verdict count_votes() {
         const std::uint64_t log = reader_.log();
         const milliseconds delay = context_.options.delay;
         stream::timestamp earliest = to_;
-        int votes = 0, late = 0;
+        std::size_t votes = 0, late = 0, far_behind = 0, without_time = 0;
         bool has_other_log = false;
         reader_.for_each_following([&](const lookahead::held_record& each) {
             has_other_log = has_other_log || each.log != log;
+            if (!each.time) ++without_time;
             if (each.log != log || !each.time || *each.time < from_ - delay) return;
             ++votes;
             if (*each.time < to_ - delay) ++late;
+            if (*each.time < to_ - delay - context_.options.ahead) ++far_behind;
             earliest = (std::min)(earliest, *each.time);
         });
-        if (late != 0 && 4 * late >= votes) return {earliest, false};
+        // A record that only leads a slower producer's must still join with its own rows.
+        if (late != 0 && 4 * late >= votes) return {far_behind > 1 ? earliest : to_, earliest};
+        // Amid bad records, two jumps confirm each other.
+        if (without_time == lookahead::max_following)
+            return {to_, (std::min)(std::exchange(unconfirmed_, to_), std::optional(to_))};
         // If the source has turned to another log, the next record of this one moves its time.
-        const bool is_unconfirmed = votes == 0 && has_other_log && reader_.has_unread_records(log);
-        return {to_, !is_unconfirmed};
+        if (votes == 0 && has_other_log && reader_.has_unread_records(log)) return {to_, {}};
+        return {to_, to_};
     }
 
     const consumer_context& context_;
     lookahead& reader_;
     bool is_pending_ = false, outruns_clock_ = false;
     stream::timestamp from_, to_;
+    std::optional<stream::timestamp> unconfirmed_; ///< of the last jump amid bad records
 };
 
 } // namespace joinery::extras::detail

@@ -71,6 +71,8 @@ public:
     virtual std::uint64_t generation(std::uint32_t p) = 0;
     virtual bool keeps_records(std::uint32_t p) = 0;
     virtual bool has_stable_metadata() const = 0;
+    /// If not, no partition is unordered, and log_of gives 0.
+    virtual bool has_logs() const = 0;
     virtual bool is_unordered(std::uint32_t p) = 0;
     /// Of the last record; 0 unless a partition can have several logs.
     virtual std::uint64_t log_of(std::uint32_t p) = 0;
@@ -86,7 +88,7 @@ template <class Source>
 class source_ref : public source_port {
     static constexpr bool pushes = std::derived_from<Source, pushed_source>;
     static constexpr bool has_files = stream::changing_source<Source>;
-    static constexpr bool has_logs = requires(Source& it) { it.log_of(0U); };
+    static constexpr bool names_logs = requires(Source& it) { it.log_of(0U); };
     static constexpr bool confirms = requires(Source& it) {
         it.request_end(0U);
         { it.poll_end(0U) } -> std::same_as<std::optional<std::uint64_t>>;
@@ -226,20 +228,23 @@ public:
     bool has_stable_metadata() const override {
         return requires { requires Source::has_stable_metadata; };
     }
+    bool has_logs() const override {
+        return names_logs || requires(Source& it) { it.is_unordered(0U); };
+    }
     bool is_unordered([[maybe_unused]] std::uint32_t p) override {
         if constexpr (requires { source_.is_unordered(p); }) return source_.is_unordered(p);
         return false;
     }
     std::uint64_t log_of([[maybe_unused]] std::uint32_t p) override {
-        if constexpr (has_logs) return source_.log_of(p);
+        if constexpr (names_logs) return source_.log_of(p);
         return 0;
     }
     std::vector<stream::log_status> list_logs([[maybe_unused]] std::uint32_t p) override {
-        if constexpr (has_logs) return source_.list_logs(p);
+        if constexpr (names_logs) return source_.list_logs(p);
         return {};
     }
     void prefer_log([[maybe_unused]] std::uint32_t p, [[maybe_unused]] std::uint64_t log) override {
-        if constexpr (has_logs) source_.prefer_log(p, log);
+        if constexpr (names_logs) source_.prefer_log(p, log);
     }
     bool is_gone([[maybe_unused]] std::uint32_t p, [[maybe_unused]] std::uint64_t file) override {
         if constexpr (has_files) return source_.is_gone(p, file);

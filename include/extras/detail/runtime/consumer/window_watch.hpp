@@ -87,7 +87,7 @@ private:
     const consumer_input* find_stopped(const std::vector<const consumer_input*>& streams,
                                        stream::timestamp greatest) const {
         const bool has_nothing_to_follow =
-            context_.idle_follows_inputs && context_.now > last_progress_ + context_.timeout;
+            context_.following_groups != 0 && context_.now > last_progress_ + context_.timeout;
         if (!has_nothing_to_follow || !aggregates_.held_window_end(stream::start_of_time, greatest))
             return nullptr;
         for (const consumer_input* input : streams)
