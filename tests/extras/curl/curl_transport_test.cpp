@@ -138,7 +138,7 @@ TEST_CASE("an auth token that has expired is renewed within the call") {
     const auto post = [&](const char* path, const char* body, const std::string& token) {
         return transport->post(path, body, std::chrono::steady_clock::now() + ample, token);
     };
-    const auto younger = extras::detail::etcd::parse(
+    const auto younger = extras::detail::parse_json(
         post("/v3/auth/authenticate", R"({"name":"root","password":"root"})", "").body);
     // Each use renews a token, so the pauses must outlast it.
     bool has_expired = false;

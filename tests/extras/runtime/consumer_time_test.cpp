@@ -320,6 +320,16 @@ TEST_CASE("without totals, an idle input follows the other inputs of its key gro
                     std::invalid_argument);
 }
 
+TEST_CASE("the log names idle as the cause if a producer resumes too long after the others") {
+    windowed_job job({.timing = with_idle});
+    job.test.set_clock(noon);
+    job.click_everywhere(0s);
+    job.run_for(3min, 5s, [&](seconds now) { job.click(0, now); });
+    job.click(1, 5s);
+    job.commit();
+    CHECK(logged(job.test, "dead_letter").contains("raise idle"));
+}
+
 TEST_CASE("a key group that has only one of two streams follows the clock") {
     extras::consumer_driver<std::string> test(with_idle);
     test.loop().read("clicks", test.topic(2), [](const consumer_record&) {});

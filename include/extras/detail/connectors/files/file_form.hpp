@@ -19,7 +19,8 @@ inline constexpr std::size_t head_size = 4096;
 inline constexpr std::string_view gzip_mark = "\x1f\x8b";
 /// The problem of a line that does not decode.
 inline constexpr std::string_view not_decoded =
-    "the line does not decode: set the source's option .encoding if the file is not UTF-8";
+    "the line does not decode; if the whole file has another encoding, start a new job with the "
+    "source's option .encoding";
 
 /// The code units of a text. Only UTF-16 and UTF-32 have more than a byte.
 struct code_units {

@@ -133,14 +133,15 @@ struct consumer_context {
     }
 
     /// Also logs it, once a minute at most.
-    void add_dead_letter(std::uint32_t group, const stream::dead_letter& letter) {
+    void add_dead_letter(std::uint32_t group, const stream::dead_letter& letter,
+                         const char* advice) {
         reject(group, letter);
         ++unlogged_letters_;
         if (now < next_letter_log_) return;
         next_letter_log_ = now + std::chrono::minutes(1);
         std::string text = "offset " + std::to_string(letter.offset) + " of " + letter.place +
                            " is a dead letter (" + std::string(name_of(letter.reason)) +
-                           "): " + letter.detail.substr(0, max_logged_detail);
+                           "): " + letter.detail.substr(0, max_logged_detail) + advice;
         if (const std::uint64_t others = std::exchange(unlogged_letters_, 0) - 1; others != 0)
             text += "; there were " + std::to_string(others) + " more since the last warning";
         log(log_level::warning, "dead_letter", std::move(text));

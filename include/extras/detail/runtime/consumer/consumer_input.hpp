@@ -247,7 +247,8 @@ private:
             reject(stream::dead_reason::bad, wrong.what());
         } catch (const replay_needed& wrong) {
             const std::string error = wrong.what();
-            throw replay_needed("the handler has changed state and then found " +
+            throw replay_needed("the job goes on after a replay, which undoes what the handler has "
+                                "changed before it found " +
                                 this_call().text() +
                                 " bad: " + error.substr(0, consumer_context::max_logged_detail));
         } catch (...) {
@@ -336,7 +337,8 @@ private:
             throw;
         }
         if (next_.event_time > context_.latest_accepted)
-            return pass_unusable(stream::dead_reason::future, "its time is too far past the clock");
+            return pass_unusable(stream::dead_reason::future,
+                                 "its time is further past the clock than the option ahead allows");
         has_next_ = true;
         merge_time_ = next_.event_time;
         // The times of time_of may lag far behind the timestamps. Since such a tombstone cannot
@@ -491,7 +493,13 @@ private:
     }
     void add_dead_letter(const stream::dead_letter& letter) const {
         ++counts_.dead_letters[static_cast<std::size_t>(letter.reason)];
-        context_.add_dead_letter(next_.group, letter);
+        const bool is_due_to_idle =
+            letter.reason == stream::dead_reason::late && time_.was_last_moved_by_idle();
+        context_.add_dead_letter(next_.group, letter,
+                                 is_due_to_idle
+                                     ? "; the input was idle, so its watermark has moved "
+                                       "on: raise idle if its producer pauses"
+                                     : "");
     }
     void add_loss(std::uint64_t offset, std::string what) const {
         context_.log(log_level::warning, "records_lost",

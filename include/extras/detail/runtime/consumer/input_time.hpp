@@ -94,11 +94,14 @@ public:
     void on_caught_up() {
         last_caught_up_ = context_.now;
         if (!is_idle()) return;
+        const stream::timestamp before = latest_;
         if (!follows_inputs_)
             latest_ = (std::max)(latest_, context_.wall - options().idle);
         else if (candidate_ && context_.now >= candidate_since_ + options().idle)
             take_candidate();
+        if (latest_ != before) reached_by_idle_ = latest_;
     }
+    bool was_last_moved_by_idle() const { return reached_by_idle_ == latest_; }
     /// Whether `idle` moves it, or will once its waits are over. That includes the wait for another
     /// input to advance, since quiet inputs are no fault.
     bool is_moved_by_idle() const {
@@ -143,6 +146,7 @@ private:
     bool is_live_ = false;
     milliseconds lag_{0};   ///< of the last record that was not ahead of the clock
     int records_ahead_ = 0; ///< in a row
+    std::optional<stream::timestamp> reached_by_idle_;
     bool has_progressed_ = false;
     clock::time_point last_record_;
     std::optional<clock::time_point> unmoved_since_; ///< the first record after the last raise
