@@ -73,6 +73,11 @@ public:
         setup_.patterns = std::move(patterns);
         restart();
     }
+    void restart_with_options(const extras::logs_options& files) {
+        setup_.files = files;
+        restart();
+    }
+    void fail_slot(std::optional<stream::sink_slot> slot) { failing_ = slot; }
     /// As after a kill.
     void restart() {
         gossip::identity who;
@@ -99,8 +104,12 @@ public:
             worker_->observe_wall(wall_ms());
             worker_->tick(now_);
             while (worker_->feed(*source_)) {}
-            while (const auto step = worker_->poll_step())
-                worker_->sink_has(step->slot, extras::perform(sink_, *step, insert));
+            while (const auto step = worker_->poll_step()) {
+                if (step->slot == failing_)
+                    worker_->sink_failed(step->slot);
+                else
+                    worker_->sink_has(step->slot, extras::perform(sink_, *step, insert));
+            }
             while (const auto write = worker_->poll_store()) {
                 if (write->what == gossip::store_request::kind::erase)
                     disk_.erase(write->name);
@@ -120,6 +129,11 @@ public:
         std::size_t count = 0;
         for (const auto& each : key.value().marks) count += each.read.empty() ? 0U : 1U;
         return count;
+    }
+    /// How often partition 0 has given up records.
+    std::uint64_t lost() const {
+        const auto key = stream::live_key::read(sink_.read_key({0}));
+        return key.value().dead_letters[std::to_underlying(stream::dead_reason::lost)];
     }
     numbers query(const char* sql = "SELECT number FROM lines ORDER BY rowid") const {
         numbers all;
@@ -152,6 +166,7 @@ private:
     gossip::time_point now_{1h};
     std::optional<extras::logs> source_;
     std::optional<worker> worker_;
+    std::optional<stream::sink_slot> failing_;
     int starts_ = 0;
 };
 
@@ -229,6 +244,48 @@ TEST_CASE("logs: a job stops if its patterns have moved, and goes on once they a
             in.run(stage);
             CHECK(in.query("SELECT number FROM lines ORDER BY number") == below(4));
         }
+}
+
+TEST_CASE("logs: accept_loss gives up nothing because of wrong patterns or a wrong encoding") {
+    for (const bool is_encoding : {false, true}) {
+        CAPTURE(is_encoding);
+        setup with{.patterns = {"web1*", "web2*"}};
+        with.worker.accept_loss = true;
+        job in(with);
+        write_file(in / "web1.log", "0 \xc3\xa9\n");
+        write_file(in / "web2.log", "1\n");
+        in.run(4s);
+        REQUIRE(in.marks_with_records() > 0);
+        extras::logs_options latin = at_once;
+        latin.encoding = "WINDOWS-1252";
+        if (is_encoding)
+            in.restart_with_options(latin);
+        else
+            in.restart_with({"web2*", "web1*"});
+        in.run(15s);
+        CHECK(in.stopped());
+        CHECK(in.lost() == 0);
+        append(in / "web1.log", "2\n");
+        in.restart_with_options(at_once);
+        in.restart_with(with.patterns);
+        in.run(15s);
+        CHECK(in.query("SELECT number FROM lines ORDER BY number") == below(3));
+    }
+}
+
+TEST_CASE("logs: an unreadable key holds up only the partitions that have read nothing") {
+    job in({.patterns = {"a*", "b*", "c*"}});
+    write_file(in / "a.log", "0\n");
+    in.run(4s);
+    append(in / "a.log", "1\n");
+    write_file(in / "b.log", "2\n");
+    in.fail_slot(stream::sink_slot::partition(2));
+    in.restart();
+    in.run(10s);
+    CHECK(in.query() == below(2));
+    in.fail_slot(std::nullopt);
+    in.run(10s);
+    CHECK(in.query() == below(3));
 }
 
 TEST_CASE("logs: copytruncate counts each line once, or stops at a loss") {

@@ -8,6 +8,7 @@
 #include "saved_text.hpp"
 
 #include <extras/consumer_driver.hpp>
+#include <extras/detail/connectors/logs/log_pattern.hpp>
 #include <extras/zlib/logs.hpp>
 
 #include <algorithm>
@@ -16,6 +17,7 @@
 #include <cstdlib>
 #include <filesystem>
 #include <string>
+#include <thread>
 #include <utility>
 #include <vector>
 
@@ -133,6 +135,53 @@ TEST_CASE("logs: a plain name goes on from its bookmark, however the files are n
     }
 }
 
+TEST_CASE("logs: a plain name loses no rotated file, whatever the times of the files are") {
+    // Each is written after the one before.
+    using files = std::vector<std::pair<std::string, std::string>>;
+    const files late_write{{"a.log.1", "one\n"}, {"a.log.2", "read\n"}, {"a.log", "two\n"}};
+    const files without_current{{"a.log.1", "one\ntwo\n"}, {"a.log.2", "read\n"}};
+    const files copied{
+        {"a.log", "two\n"}, {"a.log.1", "one\n"}, {"a.log.2", "read\n"}, {"a.log.3", "old\n"}};
+    const files rising{{"a.log.1", "read\n"}, {"a.log.2", "one\n"}, {"a.log", "two\n"}};
+    for (const files& folder : {late_write, without_current, copied, rising}) {
+        const log_folder in;
+        write_file(in / "a.log", "read\n");
+        log_follower job{source_of(in, {"a.log"})};
+        job.rest();
+        fs::remove(in / "a.log");
+        auto time = fs::file_time_type::clock::now() - 1h;
+        for (const auto& [name, text] : folder) {
+            write_file(in / name, text);
+            fs::last_write_time(in / name, time += 1s);
+        }
+        job.checkpoint();
+        job.source = source_of(in, {"a.log"});
+        job.replays();
+        CHECK(job.rest() == texts{"one", "two"});
+    }
+}
+
+TEST_CASE("logs: a plain name does not list a quiet folder again, and misses no rename") {
+    const log_folder in;
+    for (const char* name : {"a.log", "a.log.1", "b.log", "b.log.1"}) write_file(in / name, "");
+    extras::detail::log_pattern pattern(in / "a.log");
+    const auto rotated = [&] {
+        return fs::path(pattern.list(true).rotated.at(0).found.path).filename();
+    };
+    CHECK(rotated() == "a.log.1");
+    // Within the granularity of the file system, a rename leaves the folder's time as it is.
+    const auto time = fs::last_write_time(in.path());
+    fs::rename(in / "a.log.1", in / "a.log.2");
+    fs::last_write_time(in.path(), time);
+    CHECK(rotated() == "a.log.2");
+    std::this_thread::sleep_for(2100ms);
+    pattern.list(true);
+    CHECK(pattern.list(true).entries == 0);
+    CHECK(rotated() == "a.log.2");
+    fs::rename(in / "a.log.2", in / "a.log.3");
+    CHECK(rotated() == "a.log.3");
+}
+
 TEST_CASE("logs: once rotation has deleted all that was read, the files that are left are new") {
     const log_folder in;
     write_file(in / "a.log", "read\n");
@@ -153,6 +202,9 @@ TEST_CASE("logs: once rotation has deleted all that was read, the files that are
     const std::string warnings = job.warnings();
     CHECK(warnings.contains("has vanished"));
     CHECK(warnings.contains("left out " + (in / "a.log.1").string()) == (wanted.size() == 1));
+    // A log that was truncated looks the same, and then they are older than the job.
+    for (const std::string name : {"a.log.1", "a.log.2.gz"})
+        CHECK(warnings.contains(name + ": the file that was read last is gone"));
 }
 
 TEST_CASE("logs: a plain name does not take older files for the one that it reads") {
@@ -287,6 +339,38 @@ TEST_CASE("logs: a consumer counts no file again that has moved to another patte
     }
 }
 
+TEST_CASE("logs: a move shows among files of one name in several folders") {
+    for (const auto& [before, after] :
+         std::vector<std::pair<texts, texts>>{{{"a/x*", "b/x*"}, {"b/x*", "a/x*"}},
+                                              {{"a/x*", "b/x*"}, {"c/x*", "a/x*", "b/x*"}},
+                                              {{"[ab]/x*"}, {"a/x*", "b/x*"}}}) {
+        CAPTURE(after.front());
+        const log_folder in;
+        for (const std::string name : {"a", "b", "c"}) write_file(in / name / "x.log", name + '\n');
+        consumer first(source_of(in, before));
+        consumer moved(source_of(in, after), first.test.checkpoint());
+        CHECK(moved.rows().empty());
+        CHECK(moved.has_logged("x.log was read by partition"));
+    }
+}
+
+TEST_CASE("logs: a new file may begin like a deleted one of another pattern") {
+    for (const std::string name : {"b/x.log", "b/y.log"})
+        for (const bool is_kept : {true, false})
+            for (const bool goes_on : {true, false}) {
+                const log_folder in;
+                write_file(in / "a/x.log", "started\n");
+                write_file(in / name, "b0\n");
+                consumer first(source_of(in, {"a/*", "b/*"}));
+                fs::remove(in / "a/x.log");
+                if (is_kept) fs::rename(in / name, in / (name + ".1"));
+                if (goes_on) write_file(in / "a/x.log", "a1\n");
+                write_file(in / name, "started\nb1\n");
+                CHECK(consumer(source_of(in, {"a/*", "b/*"}), first.test.checkpoint()).rows() ==
+                      (goes_on ? texts{"a1", "b1", "started"} : texts{"b1", "started"}));
+            }
+}
+
 TEST_CASE("logs: a partition finds on its own that its rotated file has moved, at each poll") {
     const log_folder in;
     write_file(in / "a.log", noise(20'000, 1));
@@ -307,7 +391,7 @@ TEST_CASE("logs: patterns may gain equal files, change their text, and lose an o
     const log_folder in;
     write_file(in / "shop.log", "same\n");
     write_file(in / "shop-api.log", "api\n");
-    log_follower job{source_of(in, {"shop*", "shop-api*"})};
+    log_follower job{source_of(in, {"shop*"})};
     CHECK(job.rest().size() == 2);
     restart(job, source_of(in, {"shop.log*", "shop-api*"}));
     CHECK(job.rest().empty());
@@ -318,7 +402,7 @@ TEST_CASE("logs: patterns may gain equal files, change their text, and lose an o
           texts{"same"});
 }
 
-TEST_CASE("logs: the later of two patterns that match a file refuses it") {
+TEST_CASE("logs: two patterns that match a file both refuse it") {
     const log_folder in;
     write_file(in / "w/shop.log", "shop\n");
     write_file(in / "w/x-api.log", "x\n");
@@ -333,10 +417,35 @@ TEST_CASE("logs: the later of two patterns that match a file refuses it") {
         for (int i = 0; i < 2; ++i)
             CHECK_THROWS_WITH_AS(job.poll(), Contains(both.c_str()), stream::source_failure);
         consumer all(source_of(in, {first, "w/*-api*"}));
-        CHECK(std::ranges::count(all.rows(), "api") == 1);
+        CHECK(std::ranges::count(all.rows(), "api") == 0);
         fs::remove(in / "w/shop-api.log");
         if (first != "w") CHECK(job.rest().empty());
     }
+}
+
+TEST_CASE("logs: once an overlap is narrowed, each file counts once") {
+    const log_folder in;
+    write_file(in / "shop.log", "shop\n");
+    write_file(in / "shop-api.log", "api\n");
+    const texts narrow{"shop.log*", "shop-api*"};
+    const texts wide{"shop*", "shop-api*"};
+    consumer first(source_of(in, wide));
+    CHECK(first.rows().empty());
+    consumer narrowed(source_of(in, narrow), first.test.checkpoint());
+    CHECK(narrowed.rows() == texts{"api", "shop"});
+    append(in / "shop-api.log", "more\n");
+    consumer widened(source_of(in, wide), narrowed.test.checkpoint());
+    CHECK(widened.rows().empty());
+    CHECK(consumer(source_of(in, narrow), widened.test.checkpoint()).rows() == texts{"more"});
+}
+
+TEST_CASE("logs: a pattern does not read the rotated files of another") {
+    const log_folder in;
+    write_file(in / "a.log.1.gz", gzip("one\n"));
+    log_follower job{source_of(in, {"*.log", "*.gz"}), 1};
+    CHECK_THROWS_WITH(job.poll(), Contains("as a rotated file of"));
+    CHECK(log_follower{source_of(in, {"*.log", "*.gz"}, {.complete = true}), 1}.rest() ==
+          texts{"one"});
 }
 
 TEST_CASE("logs: a file that is rotated into another pattern is refused") {

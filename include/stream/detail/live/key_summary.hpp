@@ -40,7 +40,7 @@ public:
     std::optional<job_rules> rules(job_rules of_new_job) const {
         return !rules_ && seen_.contains(0) ? of_new_job : rules_;
     }
-    /// Requests the keys that were never read. Returns whether there is none.
+    /// Requests the keys whose bookmarks it lacks. Returns whether there is none.
     bool request_all(std::uint32_t partitions) {
         bool has_all = true;
         for (std::uint32_t p = 0; p < partitions; ++p) {
@@ -51,6 +51,7 @@ public:
         return has_all;
     }
     const bookmarks_by_partition& bookmarks() const { return bookmarks_; }
+    void forget_bookmarks() { bookmarks_.clear(); }
     /// The time up to which all shards have emitted their windows.
     timestamp emitted() const { return emitted_; }
 

@@ -177,8 +177,7 @@ public:
             return false;
         }
         const live_context in = context(shared, job);
-        // A partition must not start on a file that another one has read.
-        const bool may_read = !from.has_bookmarks() || keys_.request_all(partitions);
+        const bool has_keys = !from.has_bookmarks() || gather_bookmarks();
         std::vector<open_partition> active;
         for (auto& [p, each] : owned_) {
             while (auto text = from.poll_warning(p))
@@ -191,7 +190,7 @@ public:
             if (safe <= each.running->report().number) each.running->set_stable(safe);
             if (store.is_backpressured({shared.info().line, p}) && !in.is_handing_over)
                 each.running->mark_if_due(in, false);
-            else if (may_read)
+            else if (has_keys || !each.needs_all_keys(now_))
                 active.push_back({&each.reader, &*each.running});
         }
         const bool has_more = from.feed(active, in);
@@ -308,6 +307,15 @@ private:
         return !is_draining_ && shards_.is_idle();
     }
 
+    // They are kept only while a partition starts, so that a later takeover gets fresh ones.
+    // Returns whether those of all partitions are there.
+    bool gather_bookmarks() {
+        if (std::ranges::any_of(owned_, [](const auto& each) { return each.second.is_starting(); }))
+            return keys_.request_all(partitions_);
+        keys_.forget_bookmarks();
+        return false;
+    }
+
     live_context context(const shared_progress& shared, const job_port& job) const {
         return {job,
                 options_,
@@ -357,7 +365,7 @@ private:
             entry.problem_since = now_;
         if (found.owner) {
             const bool has_changed = health_.has_input_changed(p, found.owner->state().at().offset);
-            entry.start(p, std::move(*found.owner), has_changed);
+            entry.start(p, std::move(*found.owner), has_changed, now_);
         }
         // Wait longer for a checkpoint that a live worker claims.
         const bool is_claimed = std::ranges::any_of(

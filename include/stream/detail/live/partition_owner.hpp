@@ -22,10 +22,21 @@ struct partition_owner {
 
     explicit partition_owner(std::uint32_t p) : reader(p) {}
 
-    void start(std::uint32_t p, live_partition&& found, bool has_input_changed) {
+    void start(std::uint32_t p, live_partition&& found, bool has_input_changed, time_point now) {
         running.emplace(std::move(found));
+        started_at = now;
         reader = partition_reader(p, has_input_changed);
         goal = {};
+    }
+
+    /// Whether the source is yet to be told where the partition goes on.
+    bool is_starting() const { return running && !running->stopped() && !reader.is_positioned(); }
+    /// Whether it must not start without the other partitions' bookmarks, which show that a file
+    /// has moved here. One that has read before has its own to go by, so it waits only briefly.
+    bool needs_all_keys(time_point now) const {
+        return is_starting() &&
+               (now < started_at + std::chrono::seconds(2) ||
+                (running->state().at().offset == 0 && running->files_to_replay().empty()));
     }
 
     /// Records why the partition is blocked, if it is.
@@ -78,6 +89,7 @@ struct partition_owner {
     std::optional<live_partition> running;
     partition_reader reader;
     catch_up goal;
+    time_point started_at{};
     bool is_unreachable = false; ///< its source
     time_point next_report{};
     std::optional<time_point> step_sent_at; ///< when its last step went to the sink

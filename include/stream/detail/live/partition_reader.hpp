@@ -68,6 +68,7 @@ public:
 
     /// Offsets or bytes behind the end of the input, if the source can tell.
     const std::optional<std::uint64_t>& lag() const { return lag_; }
+    bool is_positioned() const { return is_positioned_; }
     /// Whether it has been at the end of what the source had.
     bool has_caught_up() const { return has_caught_up_; }
 
@@ -151,11 +152,18 @@ private:
         } catch (const unreadable_record& bad) {
             take_unreadable(bad, input, job, owner, in);
         } catch (const input_changed& changed) {
-            if constexpr (changing_source<Source>)
+            if (changing_source<Source> && is_reachable(input))
                 is_positioned_ = !owner.cannot_replay(changed.what(), in);
             else
                 owner.input_changed(changed.what());
         }
+        return true;
+    }
+
+    // A source that cannot get at its files, as with wrong patterns, has not lost them.
+    template <class Source>
+    bool is_reachable([[maybe_unused]] Source& input) const {
+        if constexpr (requires { input.is_unreachable(p_); }) return !input.is_unreachable(p_);
         return true;
     }
 

@@ -53,6 +53,9 @@ public:
     stream::job_rules rules() const { return opener_.rules(); }
     bool is_v0_5() const { return rules() >= stream::job_rules::v0_5; }
     const log_pattern& pattern() const { return pattern_; }
+    rotation name_of(const std::string& path) const {
+        return rotation(path, is_v0_5(), options_.numbers_rotate == true);
+    }
     const log_opener& opener() const { return opener_; }
     const std::map<file_key, log_copy>& files() const { return copies_; }
     /// Whether it has the file only because rotation has renamed it.
@@ -245,7 +248,7 @@ private:
         if (moved) {
             copy.key = file.key;
             copy.path = file.path;
-            copy.name = rotation(file.path, is_v0_5(), options_.numbers_rotate == true);
+            copy.name = name_of(file.path);
             copy.series = pattern_.id_of(copy.name.series());
             copy.stale =
                 std::exchange(copy.name_hash, file.name_hash) != file.name_hash || copy.stale;
@@ -382,13 +385,10 @@ private:
         return options_.complete || now - copy.changed_at >= options_.settle;
     }
     bool has_rising_numbers(const std::vector<log_copy*>& files) {
-        if (options_.numbering != log_numbering::detect)
-            return options_.numbering == log_numbering::higher_is_newer;
-        if (!seems_rising(files)) return false;
-        const auto has_number = [](const log_copy* each) {
-            return each->name.number().has_value();
-        };
-        const bool rises = compares() && std::ranges::all_of(files, has_number);
+        const number_order order = order_of_numbers(files, options_.numbering);
+        if (options_.numbering != log_numbering::detect || order == number_order::falling)
+            return order == number_order::rising;
+        const bool rises = compares() && order == number_order::rising;
         if (!compares() || !options_.complete || options_.in_order)
             warnings_.lasting(files.front()->name.series() +
                               ": files with higher numbers were written later, " +

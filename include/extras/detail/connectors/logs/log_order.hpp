@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../../logs_options.hpp"
 #include "known_log.hpp"
 
 #include <algorithm>
 #include <cstddef>
+#include <cstdint>
 #include <map>
 #include <string_view>
 #include <utility>
@@ -31,6 +33,18 @@ inline bool seems_rising(const std::vector<log_copy*>& files) {
         before = each;
     }
     return votes > 0 && (lowest->gzip || !highest->gzip); // old files are the ones that get packed
+}
+
+/// `doubtful` counts as falling, although the times of the files suggest otherwise.
+enum class number_order : std::uint8_t { falling, doubtful, rising };
+
+/// Times alone never make numbers rise beside a file without one: a late write or a copy of the
+/// folder gives logrotate's files the same times. `files` are those of one log.
+inline number_order order_of_numbers(const std::vector<log_copy*>& files, log_numbering option) {
+    if (option == log_numbering::higher_is_newer) return number_order::rising;
+    if (option != log_numbering::detect || !seems_rising(files)) return number_order::falling;
+    const auto has_number = [](const log_copy* each) { return each->name.number().has_value(); };
+    return std::ranges::all_of(files, has_number) ? number_order::rising : number_order::doubtful;
 }
 
 /// Files of two logs for each group of logs whose names differ only in numbers.

@@ -114,9 +114,11 @@ public:
     }
     std::optional<std::string> poll_loss() { return catalog_.warnings().poll_loss(); }
     std::uint64_t files_left_out() const { return catalog_.files_left_out(); }
+    /// Also while it refuses its files, so that a job does not take them for lost.
     bool is_unreachable() const {
-        return !catalog_.trouble().empty() ||
-               (offset_ == 0 && catalog_.is_scanned() && catalog_.matches_nothing());
+        return is_refusing_ || !catalog_.trouble().empty() ||
+               (offset_ == 0 && replay_.empty() && catalog_.is_scanned() &&
+                catalog_.matches_nothing());
     }
     bool is_unordered() const { return options_.complete && !options_.in_order; }
 
@@ -197,16 +199,18 @@ private:
         if (catalog_.trouble().empty() && replay_.empty()) review_missing();
     }
     void check_files() {
+        is_refusing_ = false;
         try {
             if (const auto& unread = catalog_.unread())
                 refuse_unread(unread->first, unread->second);
             if (checked_changes_ == catalog_.changes()) return;
-            if (patterns_) patterns_->check_overlap(p_, catalog_);
+            if (patterns_) patterns_->check_overlap(p_, catalog_, !options_.complete);
             if (checked_changes_ || check_bookmarks())
                 checked_changes_ = catalog_.changes();
             else
                 catalog_.match_again();
         } catch (const stream::source_failure&) {
+            is_refusing_ = true;
             flowing_ = false;
             catalog_.scan_soon(); // so that each poll fails
             throw;
@@ -514,7 +518,8 @@ private:
     std::optional<log_time> waiting_since_; ///< for the file of a replay
     bool flowing_ = false;                  ///< the last poll had a record
     bool caught_up_ = false;
-    stream::message blank_; ///< GCC copies it much faster than it clears one
+    bool is_refusing_ = false; ///< the last check of its files has thrown
+    stream::message blank_;    ///< GCC copies it much faster than it clears one
 
     std::vector<known_log*> queue_; ///< the files of turn_ and then the others, oldest first
     std::size_t cursor_ = 0;        ///< those before it have no record

@@ -4,6 +4,7 @@
 #include "../../../../wire/hash.hpp"
 #include "../files/partition_files.hpp"
 #include "../files/unread_files.hpp"
+#include "rotated_names.hpp"
 #include "rotation.hpp"
 
 #include <algorithm>
@@ -64,6 +65,9 @@ public:
         const std::string folder = text_ + '/';
         const std::string_view common(series.begin(), std::ranges::mismatch(series, folder).in1);
         series.remove_prefix(common.rfind('/') + 1);
+        return id_of_relative(series);
+    }
+    static std::uint64_t id_of_relative(std::string_view series) {
         return wire::content_hash64(std::as_bytes(std::span(series))) | 1U;
     }
 
@@ -112,9 +116,10 @@ private:
             found.error = "cannot read " + listed.string() + ": " + failed.message();
     }
 
-    static bool is_glob(std::string_view text) {
-        return text.find_first_of("*?[\\") != std::string_view::npos;
+    static std::string_view before_wildcards(std::string_view text) {
+        return text.substr(0, text.find_first_of("*?[\\"));
     }
+    static bool is_glob(std::string_view text) { return before_wildcards(text) != text; }
     static void match(const path& folder, path::iterator part, const path::iterator& end,
                       bool named, bool with_rotated, log_listing& found) {
         if (part == end) return add(folder, 0, found);
@@ -124,36 +129,50 @@ private:
         const auto matches = [&](const std::string& name) {
             return ::fnmatch(glob.c_str(), name.c_str(), FNM_PERIOD) == 0;
         };
+        const std::string_view start = before_wildcards(glob);
         for_each_in(folder, named, found, [&](const auto&, const std::string& name) {
             if (matches(name)) {
                 match(folder / name, part, end, false, with_rotated, found);
-            } else if (with_rotated && part == end) {
+            } else if (with_rotated && part == end && may_have_begun_with(name, start)) {
                 if (const auto origin = former_name(name, matches))
                     add_rotated(folder / name, folder / *origin, found);
             }
         });
     }
 
-    // Of a pattern without wildcards. If it is a link to the newest of some dated files, as
-    // cronolog keeps one, the earlier ones were that file too.
-    void list_rotated(log_listing& found) const {
+    // Of a pattern without wildcards.
+    void list_rotated(log_listing& found) {
         const path origin = real_path(text_);
+        const auto list = [&] { return find_rotated(origin, found.entries); };
+        for (const path& each : rotated_.of(origin, rotated_names::clock::now(), list))
+            add_rotated(each, origin, found);
+    }
+    // If the pattern is a link to the newest of some dated files, as cronolog keeps one, the
+    // earlier ones were that file too.
+    std::optional<rotated_names::paths> find_rotated(const path& origin,
+                                                     std::size_t& entries) const {
         const std::string current = origin.filename().string();
         std::error_code unknown;
         const bool is_link = std::filesystem::is_symlink(text_, unknown);
         const rotation newest(current, true);
-        const auto was_target = [&](const rotation& name) {
-            return name.series() == newest.series() && name < newest;
+        const auto was_current = [&](const std::string& name) {
+            return may_have_begun_with(name, current) &&
+                   std::ranges::contains(names_before_rotation(name), current);
         };
-        // The file may be readable in a folder that cannot be listed.
-        const std::string error = found.error;
-        for_each_in(
-            origin.parent_path(), false, found, [&](const auto& entry, const std::string& name) {
-                if (former_name(name, [&](const std::string& each) { return each == current; }) ||
-                    (is_link && was_target(rotation(name, true))))
-                    add_rotated(entry.path(), origin, found);
-            });
-        found.error = error;
+        const auto was_target = [&](const std::string& name) {
+            if (!is_link || !may_have_begun_with(name, newest.series())) return false;
+            const rotation earlier(name, true);
+            return earlier.series() == newest.series() && earlier < newest;
+        };
+        // The file may be readable in a folder that cannot be listed, so that is no error.
+        log_listing folder;
+        rotated_names::paths all;
+        for_each_in(origin.parent_path(), false, folder,
+                    [&](const auto& entry, const std::string& name) {
+                        if (was_current(name) || was_target(name)) all.push_back(entry.path());
+                    });
+        entries += folder.entries;
+        return folder.error.empty() ? std::optional(std::move(all)) : std::nullopt;
     }
     template <class Matches>
     static std::optional<std::string> former_name(const std::string& name, Matches matches) {
@@ -164,7 +183,8 @@ private:
     static void add_rotated(const path& file, const path& origin, log_listing& found) {
         log_listing one;
         add(file, 0, one);
-        if (!one.files.empty()) found.rotated.push_back({one.files.front(), origin.string()});
+        if (!one.files.empty())
+            found.rotated.push_back({std::move(one.files.front()), origin.string()});
     }
 
     void below(const path& folder, const std::string& prefix, log_listing& found) const {
@@ -211,6 +231,7 @@ private:
     std::string text_;
     std::uint32_t share_;
     std::uint32_t shares_;
+    rotated_names rotated_;
     bool is_folder_ = false; ///< it was one once, so its absence is an error
 };
 

@@ -15,6 +15,7 @@
 #include <mutex>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <system_error>
 #include <utility>
 #include <vector>
@@ -23,7 +24,7 @@ namespace joinery::extras::detail {
 
 /// The patterns of `logs`, and the checks that no file counts in two partitions.
 ///
-/// State      the bookmarks of each partition that was resumed here, or that the job has told of.
+/// State      the bookmarks that the job has last told of, and those of partitions resumed since.
 /// Different partitions may call it from different threads.
 class log_patterns {
 public:
@@ -31,8 +32,7 @@ public:
 
     void note_bookmarks(std::uint32_t p, const stream::resume_point& point) {
         const std::scoped_lock lock(mutex_);
-        if (point.job != nullptr)
-            for (const auto& [other, read] : *point.job) bookmarks_[other] = read;
+        if (point.job != nullptr) bookmarks_ = *point.job;
         std::vector<stream::bookmark>& own = bookmarks_[p];
         own.assign(point.read.begin(), point.read.end());
         own.insert(own.end(), point.replay.begin(), point.replay.end());
@@ -40,24 +40,15 @@ public:
     /// Whether check_bookmarks has thrown.
     bool has_refused() const { return has_refused_; }
 
-    /// Throws a source_failure if an earlier pattern matches a file of partition p, or any pattern
-    /// matches a rotated file that p follows.
-    void check_overlap(std::uint32_t p, const log_catalog& catalog) const {
-        const bool has_unmatched = std::ranges::any_of(
-            catalog.files(), [&](const auto& each) { return catalog.is_unmatched(each.first); });
-        for (std::uint32_t other = 0; other < (has_unmatched ? texts_.size() : p); ++other) {
+    /// Throws a source_failure if another pattern matches a file of partition p, or may follow one
+    /// that p matches. So neither of the two partitions reads that file.
+    void check_overlap(std::uint32_t p, const log_catalog& catalog, bool follows_rotated) const {
+        for (std::uint32_t other = 0; other < texts_.size(); ++other) {
             if (other == p) continue;
-            for (const log_listing::file& file : log_pattern(texts_[other]).list(false).files) {
-                const auto own = catalog.files().find(file.key);
-                if (own == catalog.files().end()) continue;
-                if (other > p && !catalog.is_unmatched(file.key)) continue;
-                // It may have been renamed since the partition has listed it.
-                std::error_code gone;
-                if (!std::filesystem::equivalent(own->second.path, file.path, gone)) continue;
-                throw stream::source_failure(
-                    printable(own->second.path + " belongs to both patterns " + texts_[other] +
-                              " and " + texts_[p] + ", and would count twice; narrow one of them"));
-            }
+            const log_listing found = log_pattern(texts_[other]).list(follows_rotated);
+            for (const log_listing::file& file : found.files) check_shared(file, other, p, catalog);
+            for (const auto& [file, origin] : found.rotated)
+                if (!catalog.is_unmatched(file.key)) check_shared(file, other, p, catalog, origin);
         }
     }
 
@@ -77,6 +68,22 @@ public:
 
 private:
     using logs = std::map<std::uint64_t, known_log>;
+    static constexpr std::uint64_t longest_banner = 4096;
+
+    void check_shared(const log_listing::file& file, std::uint32_t other, std::uint32_t p,
+                      const log_catalog& catalog, const std::string& origin = {}) const {
+        const auto own = catalog.files().find(file.key);
+        if (own == catalog.files().end()) return;
+        // It may have been renamed since the partition has listed it.
+        std::error_code gone;
+        if (!std::filesystem::equivalent(own->second.path, file.path, gone)) return;
+        throw stream::source_failure(printable(
+            own->second.path + " belongs to both patterns " + texts_[(std::min)(p, other)] +
+            " and " + texts_[(std::max)(p, other)] +
+            (origin.empty() ? "" : ", as a rotated file of " + origin) +
+            ", and would count twice; narrow one of them, and leave each file that was read to "
+            "the pattern that has read it"));
+    }
 
     std::map<std::uint32_t, logs> bookmarks_beside(std::uint32_t p) {
         const std::scoped_lock lock(mutex_);
@@ -108,7 +115,9 @@ private:
                 const auto has_it = [&](const log_copy& each) {
                     return compare(opener, each, *read) == likeness::all;
                 };
-                if (std::ranges::none_of(*its_files, has_it)) refuse(file.path, other, p);
+                if (std::ranges::none_of(*its_files, has_it) &&
+                    has_moved(file, *read, p, catalog.logs(), catalog))
+                    refuse(file.path, other, p);
             }
         }
     }
@@ -129,12 +138,52 @@ private:
         for (std::uint32_t other = 0; other < texts_.size() && !missing.empty(); ++other) {
             const auto known = others.find(other);
             if (other == p || (known == others.end() && !has_none)) continue;
+            const logs its_own = known == others.end() ? logs() : known->second;
             for (const log_copy& file : files_of(other, opener)) {
-                if (bookmark_in(opener, file, missing) == nullptr) continue;
-                if (known == others.end() || bookmark_in(opener, file, known->second) == nullptr)
-                    refuse(file.path, p, other);
+                const known_log* read = bookmark_in(opener, file, missing);
+                if (read == nullptr || bookmark_in(opener, file, its_own) != nullptr) continue;
+                if (has_moved(file, *read, other, its_own, catalog)) refuse(file.path, p, other);
             }
         }
+    }
+
+    // Whether a file of partition `to` is the one that another partition has read, and does not
+    // merely begin with the same banner. `known` are the bookmarks of `to`.
+    bool has_moved(const log_copy& file, const known_log& read, std::uint32_t to, const logs& known,
+                   const log_catalog& catalog) const {
+        const rotation name = catalog.name_of(file.path);
+        if (!may_be_of(read, name.series())) return false;
+        logs own;
+        for (const auto& [id, log] : known)
+            if (log.note.end > 0 && may_be_of(log, name.series())) own[id] = log;
+        if (own.empty()) return true;
+        const auto was_read = [&](const log_copy& each) {
+            return bookmark_in(catalog.opener(), each, own) != nullptr;
+        };
+        // If `to` has been reading this very log, only an older file can be another's.
+        bool has_log = false;
+        for (const log_copy& each : files_of(to, catalog.opener())) {
+            const rotation other = catalog.name_of(each.path);
+            if (other.series() != name.series() || !was_read(each)) continue;
+            if (other < name || each.written() < file.written()) return false;
+            has_log = true;
+        }
+        if (has_log)
+            return std::ranges::contains(log_pattern(texts_[to]).list(false).files, file.key,
+                                         &log_listing::file::key);
+        // Its own files of that name were deleted, or have moved too.
+        for (std::uint32_t p = 0; p < texts_.size(); ++p)
+            if (std::ranges::any_of(files_of(p, catalog.opener()), was_read)) return true;
+        return read.note.end > longest_banner;
+    }
+    // A bookmark has the name of its log, below whatever folder its pattern began with.
+    static bool may_be_of(const known_log& log, std::string_view series) {
+        if (log.note.series == 0) return true; // it has no note
+        while (log_note::short_series(log_pattern::id_of_relative(series)) != log.note.series) {
+            if (!series.contains('/')) return false;
+            series.remove_prefix(series.find('/') + 1);
+        }
+        return true;
     }
 
     std::vector<log_copy> files_of(std::uint32_t p, const log_opener& opener) const {
@@ -148,10 +197,11 @@ private:
 
     [[noreturn]] void refuse(const std::string& path, std::uint32_t from, std::uint32_t to) {
         has_refused_ = true;
-        throw stream::input_changed(printable(
-            path + " was read by partition " + std::to_string(from) + ", whose pattern is now " +
-            texts_[from] + ", and would count again under " + texts_[to] +
-            "; put the patterns back as they were, and add new ones at the end"));
+        throw stream::input_changed(
+            printable(path + " was read by partition " + std::to_string(from) +
+                      ", whose pattern is now " + texts_[from] + ", and would count again under " +
+                      texts_[to] + "; put the patterns back so that only partition " +
+                      std::to_string(from) + " has it, and add new ones at the end"));
     }
 
     std::vector<std::string> texts_;

@@ -35,22 +35,22 @@ public:
         files previous = std::exchange(older_, {});
         std::map<std::string, std::vector<log_copy*>> by_origin;
         for (const auto& [file, origin] : found.rotated) {
-            log_copy& copy = older_[file.key];
-            if (const auto known = previous.find(file.key);
-                known != previous.end() && known->second.stamp == file.stamp)
-                copy = std::move(known->second);
-            else
-                copy = copy_of(file);
-            copy.path = file.path;
-            copy.name = rotation(without_compression(file.path), true);
-            copy.series = pattern.id_of(copy.name.series());
-            copy.gzip = without_compression(file.path) != file.path;
+            auto known = previous.extract(file.key);
+            const bool is_same = known && known.mapped().stamp == file.stamp;
+            log_copy& copy = older_[file.key] = is_same ? std::move(known.mapped()) : copy_of(file);
+            if (!is_same || copy.path != file.path) {
+                copy.path = file.path;
+                copy.name = rotation(without_compression(file.path), true);
+                copy.series = pattern.id_of(copy.name.series());
+                copy.gzip = without_compression(file.path) != file.path;
+            }
             by_origin[origin].push_back(&copy);
         }
         std::map<file_key, std::string> listed;
         for (const log_listing::file& each : found.files) listed[each.key] = each.path;
         followed_.clear();
-        for (const auto& [origin, rotated] : by_origin) choose(origin, rotated, options.numbering);
+        for (const auto& [origin, rotated] : by_origin)
+            choose(origin, rotated, order_with_origin(origin, rotated, found, options.numbering));
         for (const auto& [file, origin] : found.rotated) {
             if (!follows(file.key)) continue;
             if (listed.try_emplace(file.key, file.path).second)
@@ -77,20 +77,31 @@ public:
     }
 
 private:
+    // The file without a number may be missing until the next write.
+    static number_order order_with_origin(const std::string& origin, std::vector<log_copy*> all,
+                                          const log_listing& found, log_numbering option) {
+        const auto listed = std::ranges::find(found.files, origin, &log_listing::file::path);
+        log_copy current;
+        current.stamp.fill(UINT64_MAX);
+        if (listed != found.files.end()) current.stamp = listed->stamp;
+        all.push_back(&current);
+        return order_of_numbers(all, option);
+    }
+    // In doubt a file is followed if either its name or its time says that it is newer.
     void choose(const std::string& origin, const std::vector<log_copy*>& rotated,
-                log_numbering numbering) {
-        const bool rises = numbering == log_numbering::detect
-                               ? seems_rising(rotated)
-                               : numbering == log_numbering::higher_is_newer;
+                number_order order) {
         const log_copy* oldest = nullptr;
         for (log_copy* each : rotated) {
-            each->name.set_rising(rises);
+            each->name.set_rising(order == number_order::rising);
             if (!found_.contains(each->key) && !was_listed(*each, origin)) continue;
             followed_.insert(each->key);
             if (oldest == nullptr || is_before(*each, *oldest)) oldest = each;
         }
+        if (oldest == nullptr) return;
         for (const log_copy* each : rotated)
-            if (oldest != nullptr && is_before(*oldest, *each)) followed_.insert(each->key);
+            if (is_before(*oldest, *each) ||
+                (order == number_order::doubtful && oldest->written() < each->written()))
+                followed_.insert(each->key);
     }
     // The inode of a file that was deleted may go to the archive of an older one.
     bool was_listed(const log_copy& file, const std::string& origin) const {
@@ -162,15 +173,15 @@ private:
         return is_before(than, file) || (than.gzip && !is_before(file, than));
     }
     // All files that were read of a log are gone. Rotation deletes the oldest first, so those that
-    // are left came later. But releases before 1.0 have read rotated files and kept no bookmark.
+    // are left came later, unless the log was truncated; a bookmark has no time that would tell.
+    // Releases before 1.0 have read rotated files and kept no bookmark.
     void follow_all(std::uint64_t series, stream::job_rules rules, log_warnings& warnings) {
         for (const auto& [key, copy] : older_) {
             if (log_note::short_series(copy.series) != series) continue;
-            if (rules > stream::job_rules::v0_6)
-                found_.insert(key);
-            else
-                warnings.add("left out " + copy.path +
-                             ": the file that was read last is gone, and this one may be older");
+            const bool reads = rules > stream::job_rules::v0_6;
+            if (reads) found_.insert(key);
+            warnings.add((reads ? "reading " : "left out ") + copy.path +
+                         ": the file that was read last is gone, and this one may be older");
         }
     }
 

@@ -152,6 +152,13 @@ private:
     bool is_rising_ = false;
 };
 
+/// A cheap test: false if `name` cannot have had a name that begins with `start`. Rotation only
+/// inserts one piece into a name, and appends others.
+inline bool may_have_begun_with(std::string_view name, std::string_view start) {
+    const auto [in_name, in_start] = std::ranges::mismatch(name, start);
+    return std::string_view(in_name, name.end()).contains(std::string_view(in_start, start.end()));
+}
+
 /// The names that a file may have had before it was rotated or compressed.
 inline std::vector<std::string> names_before_rotation(std::string_view name) {
     const std::string_view unpacked = without_compression(name);
