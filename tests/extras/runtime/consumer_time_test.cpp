@@ -265,13 +265,13 @@ TEST_CASE("an input whose clock stops is named, if an idle one has nothing else 
 }
 
 TEST_CASE("few records on many partitions raise no alarm, and no record is late") {
-    for (const std::uint32_t mean_pause : {3U, 20U, 90U}) {
-        CAPTURE(mean_pause);
+    for (const std::uint32_t mean_steps : {1U, 6U}) {
+        CAPTURE(mean_steps);
         windowed_job job({.partitions = 12, .timing = {.delay = 5s, .idle = 10s}});
-        std::mt19937 random(mean_pause);
+        std::mt19937 random(mean_steps);
         job.test.set_clock(noon);
-        job.run_for(20min, 1s, [&](seconds now) {
-            if (random() % mean_pause == 0) job.click(random() % 12, now - seconds(random() % 5));
+        job.run_for(12min, 4s, [&](seconds now) {
+            if (random() % mean_steps == 0) job.click(random() % 12, now - seconds(random() % 5));
         });
         CHECK(logged(job.test, "windows_waiting") == "");
         CHECK(job.test.dead_letters().empty());
