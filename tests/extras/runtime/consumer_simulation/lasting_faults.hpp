@@ -123,10 +123,10 @@ inline void sink_away(schedule& w) {
     w.writers.silent.clear();
     w.writers.write({clicks, 0});
     w.link.is_reachable = false;
-    if (w.one_in(2)) w.after(w.between(5s, 20s), [&w] { w.restart(w.running()[0]); });
     w.await(w.output_bound() +
                 std::chrono::ceil<millis>(stream::detail::epoch_timeout_of(w.options)),
             "no problem on /status names the sink", [&] { return w.shows("sink_failed", "sink"); });
+    if (w.one_in(2)) w.after(w.between(0s, 15s), [&w] { w.restart(w.running()[0]); });
     w.run_for(20s);
     w.link.is_reachable = true;
     w.await_recovery();

@@ -56,8 +56,9 @@ public:
         await_recovery();
         sometimes_settle();
     }
+    /// After many failures, a new worker waits up to five minutes to join.
     void await_recovery() {
-        await(3min, "the workers never form a generation", [this] { return are_all_members(); });
+        await(6min, "the workers never form a generation", [this] { return are_all_members(); });
         await(1min, "the job never catches up", [this] { return is_on_time(output_bound()); });
         run_for(output_bound() + 1s); // a partition may have been added
         await(1min, "the job never catches up",
@@ -88,11 +89,12 @@ public:
 
     /// From a record's commit to its row, without a fault: two intervals, the time that the source,
     /// the store and the sink take, and in a join two transactions of the other topic's producer.
-    /// With rates it also waits for two of their fetches.
+    /// With rates it also waits for two of their fetches, and after a gap in a stream for one more
+    /// transaction.
     millis output_bound() const {
         const millis rates = has_aggregates_ ? around.rates.staleness : 0ms;
-        return 1s +
-               2 * (std::chrono::ceil<millis>(options.interval) + writers.transaction_time + rates);
+        return 1s + 2 * (std::chrono::ceil<millis>(options.interval) + rates) +
+               (around.has_table ? 2 : 3) * writers.transaction_time;
     }
     /// For this long all key groups but one must have each row within the bound.
     void expect_progress(millis length, millis bound, std::optional<std::uint32_t> except = {}) {
@@ -147,7 +149,9 @@ private:
         around.timing.accept_loss = one_in(3);
         writers.age = one_in(2) ? 0ms : 1h;
         if (writers.age == 0ms && one_in(2)) around.timing = with_idle(around.timing, 2s, true);
-        if (one_in(4)) around.timing = with_idle(around.timing, 2s);
+        // Beside a table, a program without aggregates has no input to follow but the clock.
+        if (one_in(4) && (writers.age == 0ms || !around.has_table))
+            around.timing = with_idle(around.timing, 2s);
         if (one_in(2)) writers.transaction_time = between(200ms, 2s);
         writers.always_aborts = one_in(8);
         writers.has_quiet_profiles = one_in(4);

@@ -519,7 +519,7 @@ private:
 
     input_cursor cursor_;
     lookahead reader_;
-    outlier_check jump_{context_, reader_};
+    outlier_check jump_{context_, reader_, topic_.options.is_table};
     bool had_ended_, has_ended_;
     log_times logs_;
     consumer_context::stored_files files_;

@@ -27,8 +27,9 @@ public:
         std::optional<stream::timestamp> reached; ///< what the input's time may move to
     };
 
-    outlier_check(const consumer_context& context, lookahead& reader)
-        : context_(context), reader_(reader) {}
+    /// A table moves no watermark, so its records wait for none that the source lacks.
+    outlier_check(const consumer_context& context, lookahead& reader, bool is_table)
+        : context_(context), reader_(reader), is_table_(is_table) {}
 
     bool is_pending() const { return is_pending_; }
     void cancel() { is_pending_ = false; }
@@ -45,7 +46,7 @@ public:
     }
     /// Nothing while it waits. `time_of` gives a following record's time, or nothing.
     std::optional<verdict> decide(const auto& time_of) {
-        if (!reader_.read_following(time_of) && expects_more()) return std::nullopt;
+        if (!reader_.read_following(time_of) && !is_table_ && expects_more()) return std::nullopt;
         is_pending_ = false;
         return reader_.is_sorted() ? verdict{to_, to_} : count_votes();
     }
@@ -90,6 +91,7 @@ private:
 
     const consumer_context& context_;
     lookahead& reader_;
+    bool is_table_;
     bool is_pending_ = false, outruns_clock_ = false;
     stream::timestamp from_, to_;
     std::optional<stream::timestamp> unconfirmed_; ///< of the last jump amid bad records
