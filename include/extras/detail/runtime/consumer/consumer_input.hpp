@@ -4,6 +4,7 @@
 #include "../../../../stream/checkpointer_events.hpp"
 #include "consumer_context.hpp"
 #include "input_cursor.hpp"
+#include "input_cut.hpp"
 #include "input_time.hpp"
 #include "log_times.hpp"
 #include "lookahead.hpp"
@@ -20,15 +21,6 @@
 #include <vector>
 
 namespace joinery::extras::detail {
-
-/// One input's part of a cut; see merge_wait.
-struct input_cut {
-    /// The records before this offset were there at the cut. Nothing if the end was unknown, and
-    /// the input has not run dry since.
-    std::optional<std::uint64_t> present = 0;
-    /// The others wait until this input is here. Nothing until its source tells.
-    std::optional<std::uint64_t> awaited = {};
-};
 
 /// One partition of one topic, in one generation. It reads one record ahead, for the merge, and a
 /// few more if that one may be an outlier.

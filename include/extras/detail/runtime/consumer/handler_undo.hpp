@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../../../stream/detail/keyed/state_core.hpp"
+#include "../../../../stream/keyed_state.hpp"
 #include "../../../../stream/message.hpp"
 
 #include <algorithm>
