@@ -77,8 +77,10 @@ TEST_CASE("a window by key is emitted once, and then rejects its records") {
     driver test;
     auto& clicks = test.topic(1);
     example_2::count_by_minute(test.loop(), test.state(), test.output(), clicks);
-    for (const auto time : {0s, 59s, 60s, 30s})
+    for (const auto time : {0s, 59s, 60s})
         clicks.push(0, {.key = "anna", .timestamp = noon + time});
+    test.commit();
+    clicks.push(0, {.key = "anna", .timestamp = noon + 30s});
     test.end();
     CHECK(test.rows() == std::vector<std::string>{"anna 2", "anna 1"});
     CHECK(test.dead_letters().size() == 1);
