@@ -6,6 +6,7 @@
 #include <extras/csv.hpp>
 #include <extras/zlib/logs.hpp>
 
+#include <format>
 #include <fstream>
 
 namespace driver_test::outliers {
@@ -264,7 +265,7 @@ TEST_CASE("records that were read ahead keep their fields, and their letters the
     test.loop().read("clicks", clicks, reject, {.time_of = time_of});
     for (int day = 10; day < 30; ++day) {
         const std::string name = std::to_string(day);
-        topic.push(0, {.bytes = "2026-01-" + name + " 12:00:00,\"a\"\"" + name + '"',
+        topic.push(0, {.bytes = std::format(R"(2026-01-{0} 12:00:00,"a""{0}")", name),
                        .headers = {{"trace", name}}});
     }
     test.commit();

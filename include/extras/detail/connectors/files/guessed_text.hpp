@@ -131,9 +131,9 @@ inline file_form guess_form(std::string_view head) {
 
 /// The same for a file that may end within a character, or have zeros where a machine crashed.
 inline file_form guess_growing_form(std::string_view head) {
-    const file_form form = guess_form(head);
+    file_form form = guess_form(head);
     if (form.refusal.empty() || !container_of(head).empty()) return form;
-    const file_form even = guess_form(head.substr(0, head.size() / 4 * 4));
+    file_form even = guess_form(head.substr(0, head.size() / 4 * 4));
     if (even.units.width > 1) return even;
     const std::string_view line = head.substr(0, head.find('\n'));
     const bool is_text =
