@@ -219,6 +219,20 @@ TEST_CASE("bad records confirm no outlier, and good ones among them still close 
     }
 }
 
+TEST_CASE("two outliers amid bad records do not confirm each other across good ones") {
+    windowed_job job({.partitions = 1});
+    job.test.set_clock(noon + 72h);
+    for (const seconds time : {0s, 60s}) {
+        job.click(0, time);
+        job.click(0, time + 1s);
+        job.click(0, 24h);
+        for (int left = 8; left > 0; --left) job.clicks.push(0, {});
+    }
+    job.click(0, 120s);
+    CHECK(job.commit() == lines{"0:2/1", "60:2/1"});
+    CHECK(job.loop.watermark(0) == noon + 120s);
+}
+
 TEST_CASE("the windows of a producer whose clock is ahead close by the consumer's clock") {
     windowed_job job({.partitions = 1});
     job.test.set_clock(noon);

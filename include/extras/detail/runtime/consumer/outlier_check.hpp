@@ -55,6 +55,10 @@ private:
     /// A producer whose times outrun the clock is loading old data, and will soon write more.
     static constexpr milliseconds patience{500};
 
+    struct jump {
+        stream::timestamp from, to;
+    };
+
     bool expects_more() {
         const auto waited = context_.now - reader_.held()->arrival;
         if (context_.must_drain || waited > context_.timeout || !reader_.may_get_more())
@@ -81,12 +85,18 @@ private:
         });
         // A record that only leads a slower producer's must still join with its own rows.
         if (late != 0 && 4 * late >= votes) return {far_behind > 1 ? earliest : to_, earliest};
-        // Amid bad records, two jumps confirm each other.
-        if (without_time == lookahead::max_following)
-            return {to_, (std::min)(std::exchange(unconfirmed_, to_), std::optional(to_))};
+        if (without_time == lookahead::max_following) return {to_, confirm_by_last_jump()};
         // If the source has turned to another log, the next record of this one moves its time.
         if (votes == 0 && has_other_log && reader_.has_unread_records(log)) return {to_, {}};
         return {to_, to_};
+    }
+    /// Amid bad records, two jumps confirm each other if no record between them has moved the time.
+    std::optional<stream::timestamp> confirm_by_last_jump() {
+        std::optional<stream::timestamp> reached;
+        if (unconfirmed_ && from_ <= unconfirmed_->from)
+            reached = (std::min)(unconfirmed_->to, to_);
+        unconfirmed_ = {(std::max)(from_, reached.value_or(from_)), to_};
+        return reached;
     }
 
     const consumer_context& context_;
@@ -94,7 +104,7 @@ private:
     bool is_table_;
     bool is_pending_ = false, outruns_clock_ = false;
     stream::timestamp from_, to_;
-    std::optional<stream::timestamp> unconfirmed_; ///< of the last jump amid bad records
+    std::optional<jump> unconfirmed_; ///< the last one amid bad records
 };
 
 } // namespace joinery::extras::detail
