@@ -81,8 +81,8 @@ public:
     /// Made from the names and lengths of the partition's files.
     std::uint64_t generation(std::uint32_t p) const { return partitions_.at(p).generation; }
 
-    /// What was found and is no part of the input: links within the folder, pipes and the like,
-    /// and what skips_unreadable allows.
+    /// The paths that are not read: links within the folder, special files such as pipes, and
+    /// those that skips_unreadable leaves out.
     const std::vector<left_out_path>& left_out() const { return list_.left_out(); }
     /// Names each file that was left out, or whose first 4 KiB are not plain text with LF line
     /// ends.

@@ -118,8 +118,8 @@ struct checkpoint_restore {
     std::map<std::uint32_t, checkpoint_journal> journals = {};
     /// The key group of each of this member's inputs that is tied to one.
     std::map<std::string, std::uint32_t> input_groups = {};
-    /// Of the job's first input that has one, whoever reads it; else empty. It shows a member whose
-    /// inputs are all new in which form the job writes its positions.
+    /// The first stored position among all inputs of the job, or empty. A member whose inputs are
+    /// all new can learn the format of positions from it.
     std::string first_position = {};
 };
 

@@ -42,7 +42,8 @@ inline std::string path_to_create(std::string_view name) {
 }
 
 /// Creates a missing database as an empty file of mode 600. SQLite has no option for that, and a
-/// chmod afterwards would not shut out whoever had opened the file. If this fails, so does SQLite.
+/// later chmod would not affect a process that has already opened the file. Errors are ignored,
+/// since SQLite reports them when it opens the file.
 inline void create_private_database(std::string_view name) {
     const std::string path = path_to_create(name);
     if (path.empty() || ::access(path.c_str(), F_OK) == 0) return;

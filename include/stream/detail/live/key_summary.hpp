@@ -14,7 +14,7 @@
 
 namespace joinery::stream::detail {
 
-/// The facts that are in the partitions' sink keys but not in gossip: rules, counters and bookmarks.
+/// What the partitions' sink keys have and gossip lacks: rules, counters and bookmarks.
 ///
 /// State      a summary of the last key that was read of each partition; those still to be read.
 class key_summary {

@@ -24,7 +24,7 @@ namespace joinery::extras::detail {
 
 /// The patterns of `logs`, and the checks that no file counts in two partitions.
 ///
-/// State      the bookmarks that the job has last told of, and those of partitions resumed since.
+/// State      the bookmarks of all partitions, as of the last resume.
 /// Different partitions may call it from different threads.
 class log_patterns {
 public:

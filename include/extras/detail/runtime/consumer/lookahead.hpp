@@ -119,7 +119,7 @@ public:
             return each.id == log && !each.is_caught_up;
         });
     }
-    /// The source's logs, where the copies count as unread, the current one only if it is unhandled.
+    /// The source's logs. The copies count as unread, and the current one only if `is_unhandled`.
     std::vector<stream::log_status> list_logs(bool is_unhandled) const {
         std::vector<stream::log_status> all = source_.list_logs(partition_);
         for (std::size_t index = is_unhandled ? 0 : 1; index < count_; ++index)
