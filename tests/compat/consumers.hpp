@@ -105,11 +105,13 @@ inline int run_consumer(const path& folder, run_end end) {
     loop.read("clicks", source, on_click,
               {.time_of = [](const stream::message& click) { return click.time("at"); }});
     tables.handle_timers(loop);
-    loop.start([&] { return extras::sqlite((folder / "store.db").string()); }, {.job = "clicks",
-                                                                                .key_groups = 2,
-                                                                                .interval = 100ms,
-                                                                                .join_delay = 10ms,
-                                                                                .roll_call = 10ms});
+    const auto open_store = [&] { return extras::sqlite((folder / "store.db").string()); };
+    loop.start(open_store, {.job = "clicks",
+                            .key_groups = 2,
+                            .interval = 100ms,
+                            .head_timeout = 1s,
+                            .join_delay = 10ms,
+                            .roll_call = 10ms});
 
     const auto deadline = std::chrono::steady_clock::now() + 60s;
     while (loop.step(10ms)) {
