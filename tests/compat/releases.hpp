@@ -12,6 +12,12 @@
 
 namespace compat {
 
+inline std::filesystem::path copy_of(const std::filesystem::path& folder,
+                                     const extras_test::scratch& place) {
+    std::filesystem::copy(folder, place.path(), std::filesystem::copy_options::recursive);
+    return place.path();
+}
+
 /// What one writer has stored with each release, and what it stores with today's headers.
 class releases {
     using path = std::filesystem::path;
@@ -39,9 +45,7 @@ public:
     void for_each_copy(const char* name, const check& f) const {
         for_each([&](const path& release) {
             const extras_test::scratch place;
-            std::filesystem::copy(release / name, place.path(),
-                                  std::filesystem::copy_options::recursive);
-            f(place.path());
+            f(copy_of(release / name, place));
         });
     }
 

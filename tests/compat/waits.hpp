@@ -25,9 +25,8 @@ struct quiet_topic : login_topic {
 
     bool caught_up(std::uint32_t p) { return logins[p].lower_bound(next[p]) == logins[p].end(); }
     /// The search by time ends too early, so the job has to remember which records to skip.
-    std::uint64_t offset_at(std::uint32_t, stream::timestamp time) const {
-        return time == stream::end_of_time ? 2 : 0;
-    }
+    std::uint64_t offset_at(std::uint32_t, stream::timestamp) const { return 0; }
+    std::uint64_t stable_end(std::uint32_t) const { return 2; }
 };
 
 /// Emits a row for each window. Destroying it is a crash.

@@ -17,8 +17,15 @@ const releases& stored() {
     return all;
 }
 
+/// Releases 0.8 and 0.9 wrote their data with the option watermark_needs_two_records.
+bool awaits_second_record(const path& release) {
+    return release.filename() == "2-b3e22f32" || release.filename() == "2-419aaa98";
+}
+
 TEST_CASE("a consumer keeps its periods, its inputs' times, its drop, and windows of two sizes") {
-    stored().for_each_copy("waits", [](const path& folder) {
+    stored().for_each([](const path& release) {
+        const extras_test::scratch place;
+        const path folder = copy_of(release / "waits", place);
         waiting_worker<wider_totals> worker(folder, quiet_topic({10s, 70s, 80s, 130s, 250s}), 10ms);
         int calls_of_new_timer = 0;
         worker.loop.every(worker.period, [&](std::uint32_t) { ++calls_of_new_timer; });
@@ -33,10 +40,12 @@ TEST_CASE("a consumer keeps its periods, its inputs' times, its drop, and window
         // Only the stored timer owes a call for the outage.
         CHECK(worker.periodic_calls > calls_of_new_timer);
 
-        // Without a new record, partition 1 follows the stored progress.
-        worker.run_until([&] { return worker.closed_windows == 2; });
+        // Without a new record, partition 1 follows the stored progress. That is 130 s if the last
+        // record, at 250 s, awaits a second one.
+        const int expected_windows = awaits_second_record(release) ? 2 : 3;
+        worker.run_until([&] { return worker.closed_windows >= expected_windows; });
+        CHECK(worker.closed_windows == expected_windows);
 
-        // One record confirms the stored time of 250 s.
         worker.topic.logins[0][5] = {260s, "bob"};
         worker.run_until([&] { return worker.closed_windows == 3; });
 

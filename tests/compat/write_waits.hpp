@@ -17,7 +17,7 @@ inline void count_with_wider_totals(const path& folder) {
 }
 
 /// This program lacks a field. It crashes right after the commit of its records, since only that
-/// epoch's summary has their progress, to 130 s, and the second minute.
+/// epoch's summary has their progress, and the second minute.
 inline void count_in_longer_windows(const path& folder) {
     waiting_worker<login_totals> worker(folder, quiet_topic({10s, 70s, 80s, 130s, 250s}), 1h);
     worker.start(2min);
