@@ -65,6 +65,8 @@ struct log_status {
 ///
 /// It may also have:
 ///
+///     start_bookmark(p)    an optional bookmark whose end is 0. The job stores it once, and passes
+///                          it to resume among the others.
 ///     poll_loss(p)         an optional string on input that is gone; it becomes a dead letter
 ///     files_left_out(p)    how many files it cannot read
 template <class S>

@@ -64,6 +64,11 @@ public:
     bool ended(std::uint32_t p) const { return partitions_.ended(p); }
     /// Whether a poll has just found no record, and could read all files and folders.
     bool caught_up(std::uint32_t p) const { return partitions_.caught_up(p); }
+    /// A bookmark without a record, to be stored with the others. It tells the files that were
+    /// rotated before the job from later ones. Nothing before the first poll, or if none is needed.
+    std::optional<stream::bookmark> start_bookmark(std::uint32_t p) const {
+        return partitions_.start_bookmark(p);
+    }
     /// Whether the file has been missing for forget_after, while others were there. If it comes
     /// back after this has said so, it is read again.
     bool is_gone(std::uint32_t p, std::uint64_t file) { return partitions_.is_gone(p, file); }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "../support/scratch.hpp"
+#include "../support/whole_files.hpp"
 
 #include <extras/zlib/logs.hpp>
 
@@ -21,6 +22,13 @@ namespace extras_test {
 
 inline void append(const std::filesystem::path& path, const std::string& bytes) {
     std::ofstream(path, std::ios::binary | std::ios::app) << bytes;
+}
+
+/// A file that was last written an hour ago.
+inline void write_old_file(const std::filesystem::path& path, const std::string& bytes) {
+    write_file(path, bytes);
+    const auto now = std::filesystem::file_time_type::clock::now();
+    std::filesystem::last_write_time(path, now - std::chrono::hours(1));
 }
 
 /// Nothing depends on the clock: each poll lists the files, and no time has to pass.
@@ -75,6 +83,7 @@ struct log_follower {
 
     void checkpoint() {
         for (const record& each : since) read[each.mark.file] = each.mark;
+        if (const auto start = source.start_bookmark(p)) read.try_emplace(start->file, *start);
         base += std::exchange(since, {}).size();
         std::erase_if(read, [&](const auto& each) { return source.is_gone(p, each.first); });
     }

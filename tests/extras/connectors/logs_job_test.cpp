@@ -222,6 +222,25 @@ TEST_CASE("logs: a job with a plain name goes on in files that were rotated whil
     }
 }
 
+TEST_CASE("logs: a job that began on an empty log reads what was rotated while it was down") {
+    for (const auto stage : {4s, 15s}) {
+        job in({.patterns = {"access.log"}});
+        write_old_file(in / "access.log.1", lines(90, 99));
+        write_file(in / "access.log", "");
+        in.run(stage);
+        fs::rename(in / "access.log.1", in / "access.log.3");
+        write_file(in / "access.log.2.gz", gzip(lines(0, 20)));
+        write_file(in / "access.log.1", lines(20, 30));
+        write_file(in / "access.log", lines(30, 40));
+        for (int start = 0; start < 2; ++start) {
+            in.restart();
+            in.run(stage);
+        }
+        CHECK(!in.stopped());
+        CHECK(in.query() == below(40));
+    }
+}
+
 TEST_CASE("logs: a job stops if its patterns have moved, and goes on once they are put back") {
     using texts = std::vector<std::string>;
     // In the second, only the key of a later partition shows the move.

@@ -182,29 +182,95 @@ TEST_CASE("logs: a plain name does not list a quiet folder again, and misses no 
     CHECK(rotated() == "a.log.3");
 }
 
+TEST_CASE("logs: a log without a bookmark loses no file that was rotated between two runs") {
+    for (const std::string pattern : {"a.log", "*.log"})
+        for (const bool has_log : {true, false}) {
+            CAPTURE(pattern);
+            CAPTURE(has_log);
+            const log_folder in;
+            write_file(in / "b.log", "");
+            if (has_log) {
+                write_old_file(in / "a.log.1", "old\n");
+                write_file(in / "a.log", "");
+            }
+            log_follower job{source_of(in, {pattern})};
+            CHECK(job.rest().empty());
+            job.checkpoint();
+            if (has_log) fs::rename(in / "a.log.1", in / "a.log.3");
+            write_file(in / "a.log.2.gz", gzip("one\n"));
+            write_file(in / "a.log.1", "two\n");
+            write_file(in / "a.log", "three\n");
+            restart(job, source_of(in, {pattern}));
+            CHECK(job.rest() == texts{"one", "two", "three"});
+            job.source = source_of(in, {pattern});
+            CHECK(job.replays());
+            restart(job, source_of(in, {pattern}));
+            CHECK(job.rest().empty());
+        }
+}
+
+TEST_CASE("logs: files from before the job stay unread when a log is truncated or they change") {
+    const log_folder in;
+    write_old_file(in / "a.log.1", "old\n");
+    write_file(in / "a.log", "read\n");
+    log_follower job{source_of(in, {"a.log"})};
+    CHECK(job.rest() == texts{"read"});
+    job.checkpoint();
+    SUBCASE("truncated") { write_file(in / "a.log", "new\n"); }
+    SUBCASE("changed") {
+        append(in / "a.log.1", "older\n");
+        append(in / "a.log", "new\n");
+    }
+    restart(job, source_of(in, {"a.log"}));
+    CHECK(job.rest() == texts{"new"});
+}
+
+TEST_CASE("logs: no start is noted while a folder is missing, and a dropped one is void") {
+    const log_folder in;
+    log_follower job{source_of(in, {"w/*.log"})};
+    job.rest();
+    CHECK(!job.source.start_bookmark(0));
+    write_old_file(in / "w/a.log.1", "old\n");
+    write_file(in / "w/a.log", "");
+    job.rest();
+    const stream::bookmark start = job.source.start_bookmark(0).value();
+
+    write_file(in / "w/a.log.1", "read by a worker that has dropped the start\n");
+    const std::vector<stream::bookmark> dropped{{start.file, stream::resume_point::dropped}};
+    job.source.resume(0, {.read = {&start, 1}, .replay = dropped});
+    CHECK(job.rest().empty());
+    job.source.resume(0, {.read = {}, .replay = {&start, 1}});
+    CHECK(job.rest().size() == 1);
+}
+
 TEST_CASE("logs: once rotation has deleted all that was read, the files that are left are new") {
     const log_folder in;
     write_file(in / "a.log", "read\n");
     log_follower job{source_of(in, {"a.log"})};
     texts wanted{"one", "two", "three"};
-    SUBCASE("in a new job") {}
+    bool keeps_start = false;
+    SUBCASE("in a new job") { keeps_start = true; }
+    SUBCASE("in a program that stores only the bookmarks of records") {}
     SUBCASE("but a job of 0.9 may have read them") {
         job.rules = stream::job_rules::v0_6;
         wanted = {"three"};
     }
     job.replays();
     job.rest();
+    job.checkpoint();
+    if (!keeps_start) job.read.erase(job.source.start_bookmark(0).value().file);
     write_file(in / "a.log.2.gz", gzip("one\n"));
     write_file(in / "a.log.1", "two\n");
     write_file(in / "a.log", "three\n");
-    restart(job, source_of(in, {"a.log"}));
+    job.source = source_of(in, {"a.log"});
+    job.replays();
     CHECK(job.rest() == wanted);
     const std::string warnings = job.warnings();
     CHECK(warnings.contains("has vanished"));
     CHECK(warnings.contains("left out " + (in / "a.log.1").string()) == (wanted.size() == 1));
-    // A log that was truncated looks the same, and then they are older than the job.
+    // Without the start, a log that was truncated looks the same.
     for (const std::string name : {"a.log.1", "a.log.2.gz"})
-        CHECK(warnings.contains(name + ": the file that was read last is gone"));
+        CHECK(warnings.contains(name + ": the file that was read last is gone") == !keeps_start);
 }
 
 TEST_CASE("logs: a plain name does not take older files for the one that it reads") {
@@ -283,6 +349,16 @@ TEST_CASE("logs: a plain name loses no line to logrotate") {
         rotate();
         rotate();
         unread.clear();
+        {
+            // The first run finds no line. Later files must not get the time of an earlier one.
+            log_follower first{source_of(in, {"access.log"})};
+            CHECK(first.rest().empty());
+            std::this_thread::sleep_for(20ms);
+            rotate();
+            rotate();
+            restart(first, source_of(in, {"access.log"}));
+            CHECK(first.rest() == std::exchange(unread, {}));
+        }
         write();
         fs::copy_file(in / "access.log", in / "access.log.bak");
         append(in / "access.log.bak", "edited\n");
@@ -317,6 +393,17 @@ TEST_CASE("logs: a consumer with a plain name counts each line through rotations
     fs::rename(in / "a.log", in / "a.log.1");
     write_file(in / "a.log", "e\n");
     CHECK(consumer(source_of(in, {"a.log"}), first.test.checkpoint()).rows() == texts{"d", "e"});
+}
+
+TEST_CASE("logs: a consumer that began on an empty log counts what was rotated while it was down") {
+    const log_folder in;
+    write_old_file(in / "a.log.1", "old\n");
+    write_file(in / "a.log", "");
+    consumer first(source_of(in, {"a.log"}));
+    fs::rename(in / "a.log.1", in / "a.log.2");
+    write_file(in / "a.log.1", "a\n");
+    write_file(in / "a.log", "b\n");
+    CHECK(consumer(source_of(in, {"a.log"}), first.test.checkpoint()).rows() == texts{"a", "b"});
 }
 
 TEST_CASE("logs: a consumer counts no file again that has moved to another pattern") {
@@ -384,7 +471,7 @@ TEST_CASE("logs: a partition finds on its own that its rotated file has moved, a
         CHECK_THROWS_WITH_AS(job.poll(), Contains("a.log.1.gz was read by partition 0"),
                              stream::input_changed);
     job.checkpoint();
-    CHECK(job.read.size() == 1);
+    CHECK(job.read.size() == 2); // the file's bookmark, and the start
 }
 
 TEST_CASE("logs: patterns may gain equal files, change their text, and lose an overlap") {

@@ -172,6 +172,12 @@ public:
     void input_changed(std::string why) {
         stop({stop_reason::input_changed, state_.at(), {}, {}}, std::move(why));
     }
+    /// Stores the start_bookmark of a changing_source, unless it has that.
+    void keep_start(const bookmark& start, const context& in) {
+        if (!replay_.is_done() || !accepts_records(in) || state_.has_bookmark(start.file)) return;
+        batch_.read.push_back(start);
+        end_batch(in);
+    }
     /// Drops the bookmarks for which is_gone(file) holds. The source forgets a file as it answers,
     /// so the mark is made at once, before that file can come back.
     template <class IsGone>

@@ -264,12 +264,14 @@ private:
             owner.report_loss(in, [&] { return input.poll_loss(p_); });
     }
 
-    // Polls the generation, losses, deleted files and lag.
+    // Polls the generation, losses, the start, deleted files and lag.
     template <class Source>
     void poll_metadata(Source& input, live_partition& owner, const live_context& in) {
         next_metadata_ = in.now + metadata_interval;
         check_generation(input, owner);
         report_loss(input, owner, in);
+        if constexpr (requires { input.start_bookmark(p_); })
+            if (const auto start = input.start_bookmark(p_)) owner.keep_start(*start, in);
         if constexpr (changing_source<Source>)
             owner.forget_files(in, [&](std::uint64_t file) { return input.is_gone(p_, file); });
         if constexpr (requires { input.bytes_behind(p_); }) {

@@ -219,6 +219,7 @@ public:
                           : image_bytes_ / (std::max)(rows + dropped_, dropped_) * rows;
         return (std::max)(kept, 16 * rows);
     }
+    bool has_bookmark(std::uint64_t file) const { return files_.contains(file); }
     std::vector<bookmark> files() const {
         std::vector<bookmark> all;
         for (const auto& [file, read] : files_) all.push_back(read);

@@ -85,6 +85,8 @@ public:
         requires requires(plain& s) { s.resume(p, point); } { return source_.resume(p, point); }
     bool is_gone(std::uint32_t p, std::uint64_t file)
         requires requires(plain& s) { s.is_gone(p, file); } { return source_.is_gone(p, file); }
+    auto start_bookmark(std::uint32_t p)
+        requires requires(plain& s) { s.start_bookmark(p); } { return source_.start_bookmark(p); }
     std::uint64_t generation(std::uint32_t p)
         requires requires(plain& s) { s.generation(p); } { return source_.generation(p); }
     bool caught_up(std::uint32_t p)

@@ -30,9 +30,30 @@ inline stream::job_rules rules_of(const stream::resume_point& point) {
     return (std::min)(point.rules, newest.value_or(point.rules));
 }
 
+/// The `file` of the bookmark that holds a job's start. The id of a real file is at least 256.
+inline constexpr std::uint64_t start_file = 1;
+
+inline stream::bookmark bookmark_of(const rotated_files::start_time& start) {
+    return {start_file, 0, {start.first, start.second, 0}};
+}
+
+/// A worker of 0.9 drops the start. It is void then, since that worker also drops the bookmarks of
+/// rotated files that it has read.
+inline std::optional<rotated_files::start_time> start_of(const stream::resume_point& point) {
+    std::optional<rotated_files::start_time> start;
+    for (const auto& some : {point.read, point.replay})
+        for (const stream::bookmark& each : some) {
+            if (each.file != start_file) continue;
+            start = {each.note[0], each.note[1]};
+            if (each.end == stream::resume_point::dropped) start.reset();
+        }
+    return start;
+}
+
 /// Puts each file at its latest bookmark.
 inline void load_bookmarks(log_catalog& catalog, std::span<const stream::bookmark> read) {
     for (const stream::bookmark& each : read) {
+        if (each.file == start_file) continue;
         known_log& log = catalog.log(each.file);
         const log_note note = log_note::of(each);
         if (std::tie(note.offset, note.end) > std::tie(log.note.offset, log.note.end))

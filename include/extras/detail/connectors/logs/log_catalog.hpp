@@ -106,7 +106,13 @@ public:
     void scan_soon() { next_scan_ = {}; }
     void begin_poll() { digests_.begin_poll(); }
     /// To be called before other bookmarks are loaded.
-    void forget_rotated() { rotated_ = {}; }
+    void forget_rotated(std::optional<rotated_files::start_time> start) {
+        rotated_ = rotated_files(start);
+    }
+    /// Nothing if the pattern needs none, or until all files were listed.
+    std::optional<rotated_files::start_time> start() const {
+        return options_.complete || pattern_.matches_rotated() ? std::nullopt : rotated_.start();
+    }
     /// To be called when bookmarks have changed other than by reading.
     void match_again() {
         for (auto& [key, copy] : copies_) copy.unmatch();
@@ -120,7 +126,8 @@ public:
             new_files_ = 0;
             // A listing during a rotation can lack a file, so one that shows a change is repeated.
             for (int round = 0; round < 3 && list(now) && scanned_; ++round) {}
-            scanned_ = scanned_ && rotated_.has_all(copies_, logs_, opener_, warnings_);
+            scanned_ =
+                scanned_ && rotated_.has_all(copies_, logs_, opener_, warnings_, trouble_.empty());
             gather(now);
             is_matching_ = scanned_;
         }

@@ -51,10 +51,11 @@ public:
         parked_.clear();
         catalog_.set_rules(rules_of(point));
         for (auto& [id, log] : catalog_.logs()) rewind(log);
-        catalog_.forget_rotated();
+        catalog_.forget_rotated(start_of(point));
         checked_changes_.reset();
         load_bookmarks(catalog_, point.read);
         replay_.assign(point.replay.begin(), point.replay.end());
+        std::erase_if(replay_, [](const auto& each) { return each.file == start_file; });
         expect_replay(catalog_, replay_);
         offset_ = point.offset;
         turns_ = {};
@@ -94,7 +95,11 @@ public:
         if (offset_ == 0 && catalog_.matches_nothing()) return ended();
         return ended() || (caught_up_ && log_time::clock::now() - now_ < std::chrono::seconds(1));
     }
+    std::optional<stream::bookmark> start_bookmark() const {
+        return catalog_.start().transform(bookmark_of);
+    }
     bool is_gone(std::uint64_t file) {
+        if (file == start_file) return false;
         const std::uint64_t id = file & ~cut_bits;
         // The bookmark is needed again once the patterns or the encoding are put right.
         if (!checked_changes_ && catalog_.opener().converts()) return false;

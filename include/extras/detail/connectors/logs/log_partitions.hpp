@@ -38,6 +38,7 @@ public:
     JOINERY_DECL log_block* open_block(std::uint32_t p, std::size_t most);
     JOINERY_DECL bool ended(std::uint32_t p) const;
     JOINERY_DECL bool caught_up(std::uint32_t p) const;
+    JOINERY_DECL std::optional<stream::bookmark> start_bookmark(std::uint32_t p) const;
     JOINERY_DECL bool is_gone(std::uint32_t p, std::uint64_t file);
     JOINERY_DECL std::optional<std::uint64_t> bytes_behind(std::uint32_t p) const;
     JOINERY_DECL std::optional<std::string> poll_warning(std::uint32_t p);

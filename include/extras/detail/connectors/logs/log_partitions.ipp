@@ -53,6 +53,10 @@ bool log_partitions::ended(std::uint32_t p) const { return all_.at(p)->ended(); 
 
 bool log_partitions::caught_up(std::uint32_t p) const { return all_.at(p)->caught_up(); }
 
+std::optional<stream::bookmark> log_partitions::start_bookmark(std::uint32_t p) const {
+    return all_.at(p)->start_bookmark();
+}
+
 bool log_partitions::is_gone(std::uint32_t p, std::uint64_t file) {
     return all_.at(p)->is_gone(file);
 }

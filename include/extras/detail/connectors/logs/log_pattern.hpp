@@ -60,6 +60,8 @@ public:
 
     const std::string& text() const { return text_; }
     bool is_drop_folder() const { return shares_ > 0; }
+    /// Whether its files still match after rotation has added to their names.
+    bool matches_rotated() const { return is_folder_ || text_.ends_with('*'); }
     /// The id of a log, whatever folder the pattern begins with on this machine.
     std::uint64_t id_of(std::string_view series) const {
         const std::string folder = text_ + '/';

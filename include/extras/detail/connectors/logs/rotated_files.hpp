@@ -10,6 +10,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <ranges>
 #include <set>
 #include <string>
@@ -21,14 +22,22 @@ namespace joinery::extras::detail {
 /// Chooses which files a partition reads of those that rotation has renamed out of its pattern.
 ///
 /// Value      it follows the files that the partition knows, by inode or by text, and all later
-///            files of their logs. The older ones were there before the job, and stay unread.
+///            files of their logs. The older ones were there before the job, and stay unread. Of
+///            a log without a known file it follows those that were written after the job's start.
 /// Cost       an older file is opened only while a known text is missing.
 class rotated_files {
 public:
     using files = std::map<file_key, log_copy>;
     using logs = std::map<std::uint64_t, known_log>;
+    /// When the newest file that the job has left unread at its start was written. Unlike the
+    /// clock's time, it can be compared with that of a file on another machine.
+    using start_time = std::pair<std::uint64_t, std::uint64_t>;
+
+    explicit rotated_files(std::optional<start_time> start = {}) : start_(start) {}
 
     bool follows(const file_key& key) const { return followed_.contains(key); }
+    /// Nothing until a new job has listed all files.
+    const std::optional<start_time>& start() const { return start_; }
 
     /// Adds the rotated files that are followed to the listing's files.
     void add_followed(log_listing& found, const log_pattern& pattern, const logs_options& options) {
@@ -64,15 +73,17 @@ public:
     }
 
     /// Searches the older files for the known texts that the partition's files lack. False if the
-    /// files must be listed again, because it has found one, or one has moved.
+    /// files must be listed again, because it has found one, or one has moved. `is_whole`: the
+    /// listing lacks no file.
     bool has_all(const files& read, const logs& known, const log_opener& opener,
-                 log_warnings& warnings) {
+                 log_warnings& warnings, bool is_whole) {
         try {
             if (!older_.empty()) search(read, known, opener, warnings);
         } catch (const file_replaced&) {
             return false;
         }
         has_searched_ = true;
+        if (is_whole && !std::exchange(has_begun_, true)) begin(known);
         return found_.empty();
     }
 
@@ -149,7 +160,23 @@ private:
             is_left[log.note.series] = is_left[log.note.series] || is_found;
         }
         for (const auto& [series, has_file] : is_left)
-            if (!has_file && !has_searched_) follow_all(series, opener.rules(), warnings);
+            if (!has_file && !has_searched_ && !start_)
+                follow_all(series, opener.rules(), warnings);
+    }
+    // A new job notes its start. Any other finds by that what was rotated while it was down.
+    void begin(const logs& known) {
+        if (!start_) {
+            start_.emplace();
+            for (const auto& [key, copy] : older_) start_ = (std::max)(*start_, copy.written());
+            return;
+        }
+        std::set<std::uint64_t> with_bookmark;
+        for (const auto& [id, log] : known)
+            if (log.note.end > 0 && !in_vain_.contains(id)) with_bookmark.insert(log.note.series);
+        for (const auto& [key, copy] : older_)
+            if (copy.written() > *start_ &&
+                !with_bookmark.contains(log_note::short_series(copy.series)))
+                found_.insert(key);
     }
     // Files may begin alike, so the newest one counts that has the text. The copy that copytruncate
     // has made of a current file may have only its start.
@@ -172,8 +199,8 @@ private:
     static bool is_better(const log_copy& file, const log_copy& than) {
         return is_before(than, file) || (than.gzip && !is_before(file, than));
     }
-    // All files that were read of a log are gone. Rotation deletes the oldest first, so those that
-    // are left came later, unless the log was truncated; a bookmark has no time that would tell.
+    // All files that were read of a log are gone, and the start was not stored. Rotation deletes
+    // the oldest first, so those that are left came later, unless the log was truncated.
     // Releases before 1.0 have read rotated files and kept no bookmark.
     void follow_all(std::uint64_t series, stream::job_rules rules, log_warnings& warnings) {
         for (const auto& [key, copy] : older_) {
@@ -190,7 +217,9 @@ private:
     std::map<file_key, std::string> listed_; ///< the paths of all files of the last listing
     std::set<file_key> found_;               ///< by the search since then
     std::set<std::uint64_t> in_vain_;        ///< logs that the older files lack
+    std::optional<start_time> start_;
     bool has_searched_ = false;
+    bool has_begun_ = false;
 };
 
 } // namespace joinery::extras::detail

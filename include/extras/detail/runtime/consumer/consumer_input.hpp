@@ -204,6 +204,8 @@ public:
                      (end_offset() == 0U || source_.caught_up(partition())))
                 cursor_.skip_to(0);
         }
+        if (const auto start = is_sought_ ? source_.start_bookmark(partition()) : std::nullopt)
+            has_changed_ = files_.try_emplace(start->file, 0, start->note).second || has_changed_;
         has_changed_ = has_changed_ || saved_time_ != time_.latest();
         saved_time_ = time_.latest();
         if (std::exchange(has_changed_, false))

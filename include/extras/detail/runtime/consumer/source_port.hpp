@@ -78,6 +78,7 @@ public:
     virtual std::uint64_t log_of(std::uint32_t p) = 0;
     virtual std::vector<stream::log_status> list_logs(std::uint32_t p) = 0;
     virtual void prefer_log(std::uint32_t p, std::uint64_t log) = 0;
+    virtual std::optional<stream::bookmark> start_bookmark(std::uint32_t p) = 0;
     virtual bool is_gone(std::uint32_t p, std::uint64_t file) = 0;
     virtual std::string place(std::uint32_t p, std::uint64_t offset) = 0;
     virtual std::optional<std::string> poll_warning(std::uint32_t p) = 0;
@@ -257,6 +258,10 @@ public:
     }
     std::optional<std::string> poll_warning([[maybe_unused]] std::uint32_t p) override {
         if constexpr (requires { source_.poll_warning(p); }) return source_.poll_warning(p);
+        return std::nullopt;
+    }
+    std::optional<stream::bookmark> start_bookmark([[maybe_unused]] std::uint32_t p) override {
+        if constexpr (requires { source_.start_bookmark(p); }) return source_.start_bookmark(p);
         return std::nullopt;
     }
     std::optional<std::string> poll_loss([[maybe_unused]] std::uint32_t p) override {
