@@ -202,6 +202,7 @@ TEST_CASE("logs: a log without a bookmark loses no file that was rotated between
             write_file(in / "a.log", "three\n");
             restart(job, source_of(in, {pattern}));
             CHECK(job.rest() == texts{"one", "two", "three"});
+            CHECK(job.warns("a.log.1: it was written after the job began"));
             job.source = source_of(in, {pattern});
             CHECK(job.replays());
             restart(job, source_of(in, {pattern}));
@@ -225,22 +226,48 @@ TEST_CASE("logs: files from before the job stay unread when a log is truncated o
     CHECK(job.rest() == texts{"new"});
 }
 
-TEST_CASE("logs: no start is noted while a folder is missing, and a dropped one is void") {
-    const log_folder in;
-    log_follower job{source_of(in, {"w/*.log"})};
-    job.rest();
-    CHECK(!job.source.start_bookmark(0));
-    write_old_file(in / "w/a.log.1", "old\n");
-    write_file(in / "w/a.log", "");
-    job.rest();
-    const stream::bookmark start = job.source.start_bookmark(0).value();
+TEST_CASE("logs: a corrected or wider pattern leaves the files from before the job unread") {
+    for (const std::string first : {"mistyped.log", "b.log"}) {
+        const log_folder in;
+        write_old_file(in / "a.log.1", "old\n");
+        write_file(in / "a.log", "new\n");
+        write_file(in / "b.log", "");
+        log_follower job{source_of(in, {first})};
+        CHECK(job.rest().empty());
+        restart(job, source_of(in, {"*.log"}));
+        CHECK(job.rest() == texts{"new"});
+    }
+}
 
-    write_file(in / "w/a.log.1", "read by a worker that has dropped the start\n");
-    const std::vector<stream::bookmark> dropped{{start.file, stream::resume_point::dropped}};
-    job.source.resume(0, {.read = {&start, 1}, .replay = dropped});
-    CHECK(job.rest().empty());
-    job.source.resume(0, {.read = {}, .replay = {&start, 1}});
-    CHECK(job.rest().size() == 1);
+TEST_CASE("logs: a current file that the first run has not come to is read after its rotation") {
+    const log_folder in;
+    write_old_file(in / "a.log", "a\n");
+    write_old_file(in / "b.log", "b\n");
+    log_follower job{source_of(in, {"*.log"})};
+    const std::string first = job.next().value().text;
+    job.checkpoint();
+    for (const std::string name : {"a.log", "b.log"}) fs::rename(in / name, in / (name + ".1"));
+    restart(job, source_of(in, {"*.log"}));
+    CHECK(job.rest() == texts{first == "a" ? "b" : "a"});
+}
+
+TEST_CASE("logs: a folder that cannot be listed at a restart costs no rotated file") {
+    const log_folder in;
+    for (const std::string folder : {"v", "w"}) write_file(in / (folder + "/a.log"), "");
+    log_follower job{source_of(in, {"*/a.log"})};
+    job.rest();
+    for (const std::string folder : {"v", "w"}) {
+        write_file(in / (folder + "/a.log.1"), folder + "1\n");
+        write_file(in / (folder + "/a.log"), folder + "2\n");
+    }
+    fs::rename(in / "w", in / ".w");
+    fs::create_symlink("w", in / "w"); // a loop, which even root cannot list
+    restart(job, source_of(in, {"*/a.log"}));
+    CHECK(job.rest() == texts{"v1", "v2"});
+    CHECK(job.source.is_unreachable(0));
+    fs::remove(in / "w");
+    fs::rename(in / ".w", in / "w");
+    CHECK(job.rest() == texts{"w1", "w2"});
 }
 
 TEST_CASE("logs: once rotation has deleted all that was read, the files that are left are new") {
@@ -258,7 +285,9 @@ TEST_CASE("logs: once rotation has deleted all that was read, the files that are
     job.replays();
     job.rest();
     job.checkpoint();
-    if (!keeps_start) job.read.erase(job.source.start_bookmark(0).value().file);
+    const auto start = job.source.start_bookmark(0);
+    REQUIRE(start.has_value() == (job.rules == stream::job_rules::v1_0));
+    if (start && !keeps_start) job.read.erase(start->file);
     write_file(in / "a.log.2.gz", gzip("one\n"));
     write_file(in / "a.log.1", "two\n");
     write_file(in / "a.log", "three\n");

@@ -37,17 +37,12 @@ inline stream::bookmark bookmark_of(const rotated_files::start_time& start) {
     return {start_file, 0, {start.first, start.second, 0}};
 }
 
-/// A worker of 0.9 drops the start. It is void then, since that worker also drops the bookmarks of
-/// rotated files that it has read.
+/// A program that keeps bookmarks itself may have dropped the note.
 inline std::optional<rotated_files::start_time> start_of(const stream::resume_point& point) {
-    std::optional<rotated_files::start_time> start;
     for (const auto& some : {point.read, point.replay})
-        for (const stream::bookmark& each : some) {
-            if (each.file != start_file) continue;
-            start = {each.note[0], each.note[1]};
-            if (each.end == stream::resume_point::dropped) start.reset();
-        }
-    return start;
+        for (const stream::bookmark& each : some)
+            if (each.file == start_file && each.note[0] != 0) return {{each.note[0], each.note[1]}};
+    return std::nullopt;
 }
 
 /// Puts each file at its latest bookmark.

@@ -109,7 +109,7 @@ public:
     void forget_rotated(std::optional<rotated_files::start_time> start) {
         rotated_ = rotated_files(start);
     }
-    /// Nothing if the pattern needs none, or until all files were listed.
+    /// See rotated_files::start. Nothing if the pattern needs none.
     std::optional<rotated_files::start_time> start() const {
         return options_.complete || pattern_.matches_rotated() ? std::nullopt : rotated_.start();
     }

@@ -9,6 +9,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <ctime>
 #include <map>
 #include <optional>
 #include <ranges>
@@ -29,14 +30,12 @@ class rotated_files {
 public:
     using files = std::map<file_key, log_copy>;
     using logs = std::map<std::uint64_t, known_log>;
-    /// When the newest file that the job has left unread at its start was written. Unlike the
-    /// clock's time, it can be compared with that of a file on another machine.
-    using start_time = std::pair<std::uint64_t, std::uint64_t>;
+    using start_time = std::pair<std::uint64_t, std::uint64_t>; ///< as log_copy::written
 
     explicit rotated_files(std::optional<start_time> start = {}) : start_(start) {}
 
     bool follows(const file_key& key) const { return followed_.contains(key); }
-    /// Nothing until a new job has listed all files.
+    /// Nothing until a new job has listed its files, and under rules before those of 1.0.
     const std::optional<start_time>& start() const { return start_; }
 
     /// Adds the rotated files that are followed to the listing's files.
@@ -83,7 +82,9 @@ public:
             return false;
         }
         has_searched_ = true;
-        if (is_whole && !std::exchange(has_begun_, true)) begin(known);
+        if (start_ && !was_whole_) follow_later(known, warnings);
+        was_whole_ = was_whole_ || is_whole;
+        if (!start_ && opener.rules() >= stream::job_rules::v1_0) start_ = find_start(read);
         return found_.empty();
     }
 
@@ -163,20 +164,27 @@ private:
             if (!has_file && !has_searched_ && !start_)
                 follow_all(series, opener.rules(), warnings);
     }
-    // A new job notes its start. Any other finds by that what was rotated while it was down.
-    void begin(const logs& known) {
-        if (!start_) {
-            start_.emplace();
-            for (const auto& [key, copy] : older_) start_ = (std::max)(*start_, copy.written());
-            return;
-        }
+    // The present, but before the files that are to be read, and not before one that is left out.
+    start_time find_start(const files& read) const {
+        // Modification times lag behind the clock, by two seconds on FAT.
+        const std::time_t now = std::time(nullptr);
+        start_time start{static_cast<std::uint64_t>(now - 2), 0};
+        for (const auto& [key, copy] : read)
+            if (copy.size() > 0) start = (std::min)(start, {copy.written().first - 1, 0});
+        for (const auto& [key, copy] : older_) start = (std::max)(start, copy.written());
+        return start;
+    }
+    // What was rotated while the job was down, of the logs that no bookmark leads to.
+    void follow_later(const logs& known, log_warnings& warnings) {
         std::set<std::uint64_t> with_bookmark;
         for (const auto& [id, log] : known)
             if (log.note.end > 0 && !in_vain_.contains(id)) with_bookmark.insert(log.note.series);
-        for (const auto& [key, copy] : older_)
-            if (copy.written() > *start_ &&
-                !with_bookmark.contains(log_note::short_series(copy.series)))
-                found_.insert(key);
+        for (const auto& [key, copy] : older_) {
+            if (copy.written() <= start_ || copy.size() == 0) continue;
+            if (with_bookmark.contains(log_note::short_series(copy.series))) continue;
+            found_.insert(key);
+            warnings.add("reading " + copy.path + ": it was written after the job began");
+        }
     }
     // Files may begin alike, so the newest one counts that has the text. The copy that copytruncate
     // has made of a current file may have only its start.
@@ -219,7 +227,7 @@ private:
     std::set<std::uint64_t> in_vain_;        ///< logs that the older files lack
     std::optional<start_time> start_;
     bool has_searched_ = false;
-    bool has_begun_ = false;
+    bool was_whole_ = false; ///< one of the listings
 };
 
 } // namespace joinery::extras::detail
