@@ -293,7 +293,12 @@ TEST_CASE("logs: accept_loss gives up nothing because of wrong patterns or a wro
 }
 
 TEST_CASE("logs: an unreadable key holds up only the partitions that have read nothing") {
-    job in({.patterns = {"a*", "b*", "c*"}});
+    setup with{.patterns = {"a*", "b*", "c*"}};
+    SUBCASE("with wildcards") {}
+    SUBCASE("with plain names, which store a start") {
+        with.patterns = {"a.log", "b.log", "c.log"};
+    }
+    job in(with);
     write_file(in / "a.log", "0\n");
     in.run(4s);
     append(in / "a.log", "1\n");

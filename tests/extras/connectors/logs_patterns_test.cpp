@@ -239,6 +239,32 @@ TEST_CASE("logs: a corrected or wider pattern leaves the files from before the j
     }
 }
 
+TEST_CASE("logs: an archive that is dated in the future hides no rotated file of another log") {
+    const log_folder in;
+    write_file(in / "a.log", "");
+    write_file(in / "b.log.1", "old\n");
+    fs::last_write_time(in / "b.log.1", fs::file_time_type::clock::now() + 24h);
+    write_file(in / "b.log", "b\n");
+    log_follower job{source_of(in, {"*.log"})};
+    CHECK(job.rest() == texts{"b"});
+    write_file(in / "a.log.1", "a\n");
+    restart(job, source_of(in, {"*.log"}));
+    CHECK(job.rest() == texts{"a"});
+}
+
+TEST_CASE("logs: a start that has lost its note lets no older file in") {
+    const log_folder in;
+    write_old_file(in / "a.log.1", "old\n");
+    write_file(in / "a.log", "");
+    log_follower job{source_of(in, {"a.log"})};
+    job.rest();
+    job.checkpoint();
+    REQUIRE(job.read.size() == 1);
+    job.read.begin()->second.note = {};
+    restart(job, source_of(in, {"a.log"}));
+    CHECK(job.rest().empty());
+}
+
 TEST_CASE("logs: a current file that the first run has not come to is read after its rotation") {
     const log_folder in;
     write_old_file(in / "a.log", "a\n");

@@ -167,11 +167,16 @@ private:
     // The present, but before the files that are to be read, and not before one that is left out.
     start_time find_start(const files& read) const {
         // Modification times lag behind the clock, by two seconds on FAT.
-        const std::time_t now = std::time(nullptr);
-        start_time start{static_cast<std::uint64_t>(now - 2), 0};
-        for (const auto& [key, copy] : read)
+        const auto now = static_cast<std::uint64_t>(std::time(nullptr));
+        start_time start{now - 2, 0};
+        start_time latest{now + 2, 0}; // a file server's clock may be ahead
+        for (const auto& [key, copy] : read) {
             if (copy.size() > 0) start = (std::min)(start, {copy.written().first - 1, 0});
-        for (const auto& [key, copy] : older_) start = (std::max)(start, copy.written());
+            latest = (std::max)(latest, copy.written());
+        }
+        // A wrong date in the future would hide all files that are rotated until then.
+        for (const auto& [key, copy] : older_)
+            if (copy.written() <= latest) start = (std::max)(start, copy.written());
         return start;
     }
     // What was rotated while the job was down, of the logs that no bookmark leads to.
