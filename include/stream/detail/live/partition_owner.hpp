@@ -6,7 +6,6 @@
 #include "live_partition.hpp"
 #include "partition_reader.hpp"
 
-#include <algorithm>
 #include <chrono>
 #include <cstdint>
 #include <optional>
@@ -35,11 +34,9 @@ struct partition_owner {
     /// Whether it must not start without the other partitions' bookmarks, which show that a file
     /// has moved here. One that has read before has its own to go by, so it waits only briefly.
     bool needs_all_keys(time_point now) const {
-        if (!is_starting()) return false;
-        const auto has_records = [](const bookmark& each) { return each.end != 0; };
-        const bool has_read = running->state().at().offset != 0 ||
-                              std::ranges::any_of(running->files_to_replay(), has_records);
-        return !has_read || now < started_at + std::chrono::seconds(2);
+        return is_starting() &&
+               (now < started_at + std::chrono::seconds(2) ||
+                (running->state().at().offset == 0 && running->files_to_replay().empty()));
     }
 
     /// Records why the partition is blocked, if it is.
