@@ -3,7 +3,7 @@
 # Prints the files that differ from a commit on which the stage `headers` has passed, untracked ones
 # too. Fails if git cannot tell, as in a shallow clone; the caller then checks all.
 set -e
-last_checked=196d4373
+last_checked=8025129a
 
 cd "$(dirname "$0")/../.."
 git diff --name-only --relative --diff-filter=d "$last_checked" --
