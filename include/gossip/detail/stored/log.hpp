@@ -21,7 +21,8 @@ namespace joinery::gossip::detail {
 class document_log {
 public:
     /// Writes nothing. Throws as the constructor of document_record does.
-    document_log(storage::any_backend backend, std::uint32_t hash_key)
+    document_log(storage::any_backend backend, std::uint32_t hash_key, bool /*salvages*/,
+                 bool (* /*is_value*/)(std::span<const std::byte>))
         : backend_(std::move(backend)), record_(hash_key) {
         if (!backend_.is_locked())
             throw storage::store_failure("a stored document needs a store that locks or fences");
@@ -38,6 +39,10 @@ public:
 
     const document_record& record() const { return record_; }
     std::size_t torn_size() const { return torn_size_; }
+    /// Throws storage::store_fenced if a write has.
+    void check_not_fenced() const {
+        if (fenced_) std::rethrow_exception(fenced_);
+    }
     /// False if the next write replaces the record.
     bool may_append() const { return may_append_; }
 
@@ -75,6 +80,9 @@ private:
         storage::store_result result;
         try {
             result = backend_.perform({&request, 1}).at(0);
+        } catch (const storage::store_fenced&) {
+            fenced_ = std::current_exception();
+            throw;
         } catch (const storage::store_failure&) {
             throw;
         } catch (const std::exception& other) {
@@ -89,6 +97,7 @@ private:
     std::vector<std::byte> unsaved_torn_;
     std::size_t torn_size_ = 0;
     std::uint64_t born_ = 0;
+    std::exception_ptr fenced_;
     /// Only after a successful write of this process. An earlier one may have left a torn write,
     /// or bytes that can be read and are not on the disk (D6).
     bool may_append_ = false;

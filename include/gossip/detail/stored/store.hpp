@@ -27,6 +27,7 @@ struct document_setup {
     document_setup(test_seed given) : seed(given.value) {}
 
     std::uint64_t seed;
+    bool salvages = false; ///< see stored_document::salvage
     // Only the library's tests change these.
     std::size_t min_log = std::size_t{64} << 10U;   ///< bytes that a compaction waits for
     std::size_t max_outbox = std::size_t{4} << 20U; ///< bytes of the updates that it keeps apart
@@ -49,7 +50,8 @@ public:
         : setup_(setup),
           random_(setup.seed),
           document_(State{}, options),
-          log_(std::move(backend), document_.port_.identity().hash_key),
+          log_(std::move(backend), document_.port_.identity().hash_key, setup.salvages,
+               value::can_decode),
           ids_(std::move(id_backend)) {
         reload();
         self_ = ids_.find(record().token()).value_or(self_);
@@ -57,7 +59,9 @@ public:
     }
 
     const document<State>& view() const { return document_; }
+    /// Throws storage::store_fenced once a write has, since the state is stale from then on (D3).
     document<State>& current() {
+        log_.check_not_fenced();
         if (needs_reload_) reload();
         return document_;
     }

@@ -30,6 +30,14 @@ struct stored_value {
         if (!r.ok()) throw wire::decode_error(r.error());
         return value;
     }
+    static bool can_decode(std::span<const std::byte> bytes) {
+        try {
+            decode(bytes);
+            return true;
+        } catch (const wire::decode_error&) {
+            return false;
+        }
+    }
     static std::vector<std::byte> encode(const State& state, const crdt::kept_fields& kept) {
         const std::vector<std::byte> any_frame = wire::encode(State{});
         wire::writer w;
