@@ -57,6 +57,22 @@ inline app add_new_mark(document& doc, const std::string& mark) {
     return doc.update(&app::new_marks, [&](mark_set& all, auto id) { return all.add(id, mark); });
 }
 
+/// Makes an update, and returns the id that it has used.
+inline crdt::replica_id id_of_an_update(document& doc) {
+    crdt::replica_id used;
+    doc.update(&app::clicks, [&](auto& clicks, auto id) { return clicks.increment(used = id); });
+    return used;
+}
+inline document open_with_cache(memory_place& place, memory_place& cache) {
+    return {memory_backend{&place}, next_seed(), options, memory_backend{&cache}};
+}
+/// Writes until the record has been compacted.
+void force_compaction(auto& doc, const memory_place& place) {
+    put(doc, "filler");
+    for (const std::size_t before = place.replaces; place.replaces == before;)
+        put(doc, "filler", std::string(4000, 'x'));
+}
+
 struct result {
     sync_status status = sync_status::running;
     std::size_t round_trips = 0;

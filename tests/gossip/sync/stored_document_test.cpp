@@ -6,12 +6,9 @@
 #include "../../support/disk.hpp"
 #include <crdt/g_set.hpp>
 #include <storage/file_backend.hpp>
-#include <storage/key_value_backend.hpp>
-#include <testing/memory_store.hpp>
 
 #include <doctest/doctest.h>
 
-#include <filesystem>
 #include <random>
 #include <type_traits>
 
@@ -33,22 +30,6 @@ static_assert(is_entropy<std::random_device> && is_entropy<std::random_device&>)
 static_assert(is_entropy<gossip::test_seed>);
 static_assert(!is_entropy<std::uint64_t> && !is_entropy<int> && !is_entropy<std::mt19937_64&>);
 static_assert(!std::is_copy_constructible_v<document>);
-
-/// Makes an update, and returns the id that it has used.
-crdt::replica_id id_of_an_update(document& doc) {
-    crdt::replica_id used;
-    doc.update(&app::clicks, [&](auto& clicks, auto id) { return clicks.increment(used = id); });
-    return used;
-}
-document open_with_cache(memory_place& place, memory_place& cache) {
-    return {memory_backend{&place}, next_seed(), options, memory_backend{&cache}};
-}
-/// Writes until the record has been compacted.
-void force_compaction(auto& doc, const memory_place& place) {
-    put(doc, "filler");
-    for (const std::size_t before = place.replaces; place.replaces == before;)
-        put(doc, "filler", std::string(4000, 'x'));
-}
 
 TEST_CASE("an update is one write, and is stored before a watch sees it (rules D1, D6)") {
     memory_place place;
@@ -170,20 +151,6 @@ TEST_CASE("a second window on a folder is refused, and a later one goes on (rule
     CHECK(open_window().state().notes.contains("a"));
 }
 
-TEST_CASE("in a database, a second opening fences the first (rule D3)") {
-    const auto store = std::make_shared<testing::memory_store>();
-    const auto open_window = [&] {
-        return document(storage::key_value_backend(store, "notes/"), next_seed());
-    };
-    document first = open_window();
-    put(first, "first");
-    document second = open_window();
-    CHECK_THROWS_AS(put(first, "late"), storage::store_fenced);
-    CHECK_FALSE(first.state().notes.contains("late"));
-    put(second, "second");
-    CHECK(open_window().state().notes.keys() == std::vector<std::string>{"first", "second"});
-}
-
 TEST_CASE("a store without locks, another hash key and another type are refused (rule D3)") {
     struct unlocked : memory_backend {
         static bool is_locked() { return false; }
@@ -198,68 +165,6 @@ TEST_CASE("a store without locks, another hash key and another type are refused 
     CHECK_THROWS_WITH_AS(open(place, {.hash_key = "bert"}), Contains("hash_key"), store_failure);
     CHECK_THROWS_AS(open<mark_set>(place), wire::decode_error);
     CHECK(place.records == before.records);
-}
-
-TEST_CASE("a record that cannot be read is an error, and no empty document") {
-    testing::disk disk(1);
-    const auto open_on_disk = [&] {
-        return document(storage::basic_file_backend("/doc", 1 << 20, disk.files()), next_seed());
-    };
-    document doc = open_on_disk();
-    put(doc, "a");
-    disk.spoil("/doc/document");
-    CHECK_THROWS_WITH_AS(open_on_disk(), Contains("cannot be read"), store_failure);
-}
-
-TEST_CASE("a record that is deleted under a running program is written again") {
-    const extras_test::scratch folder;
-    {
-        document doc(storage::file_backend{folder.path()}, next_seed());
-        put(doc, "a");
-        put(doc, "b");
-        REQUIRE(std::filesystem::remove(folder.path() / "document"));
-        put(doc, "c");
-    }
-    CHECK(document(storage::file_backend{folder.path()}, next_seed()).state().notes.size() == 3);
-}
-
-TEST_CASE("any wrong byte is damage, or lies in the last entry and is kept (rules D13, D14)") {
-    memory_place whole;
-    document doc = open(whole);
-    std::vector<std::size_t> sizes;
-    for (const char* key : {"a", "b", "c", "d", "e"}) {
-        put(doc, key);
-        sizes.push_back(whole.records.at("document").size());
-    }
-    for (std::size_t at = 0; at < sizes.back(); ++at) {
-        CAPTURE(at);
-        memory_place place = whole;
-        place.records.at("document")[at] ^= std::byte{0x10};
-        const memory_place before = place;
-        try {
-            document opened = open(place);
-            CHECK(at >= sizes[3]);
-            CHECK(opened.state().notes.size() == 4);
-            REQUIRE(opened.torn_bytes() > 0);
-            put(opened, "later");
-            const auto dropped = std::span(before.records.at("document")).last(opened.torn_bytes());
-            CHECK(place.records.at("document-torn") == bytes(dropped.begin(), dropped.end()));
-            CHECK(open(place).torn_bytes() == 0);
-        } catch (const gossip::document_damaged&) {
-            CHECK(place.records == before.records);
-        }
-    }
-}
-
-TEST_CASE("a record that is cut short within its snapshot is damaged (rule D13)") {
-    memory_place whole;
-    document doc = open(whole);
-    force_compaction(doc, whole);
-    for (const std::size_t size : {0U, 10U, 18U, 1000U, 50'000U}) {
-        memory_place place = whole;
-        place.records.at("document").resize(size);
-        CHECK_THROWS_AS(open(place), gossip::document_damaged);
-    }
 }
 
 TEST_CASE("each start draws its id from the system, and none from a random device (rule D4)") {
