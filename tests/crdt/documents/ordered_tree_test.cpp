@@ -203,6 +203,26 @@ TEST_CASE("a position that would be too long is refused, and nothing changes (ru
     CHECK_NOTHROW(tree.insert(anna, "elsewhere", tree.gap({})));
 }
 
+TEST_CASE("positions that halving has made long stop growing (rule T5)") {
+    const string id_and_counter = "hash\x81\x02";
+    outline tree;
+    tree.insert(bert, "pinned", tree.gap({}));
+    const string pinned = tree.find("pinned")->position;
+    for (const bool is_upwards : {false, true}) {
+        CAPTURE(is_upwards);
+        // As 0.9 leaves it after 20,000 moves to one side of the pinned node.
+        string halved = is_upwards ? string(1, '\x7f') : pinned;
+        halved.append(3000, is_upwards ? '\xff' : '\0').append(id_and_counter);
+        outline list = crdt::join(tree, with_placement({1, std::nullopt, halved}));
+        for (std::uint64_t id = 10; id < 400; ++id)
+            list.insert({id}, std::to_string(id),
+                        is_upwards ? list.gap_before("pinned") : list.gap_after("pinned"));
+        const names all = list.children();
+        CHECK(all.at(is_upwards ? all.size() - 2 : 1) == "399");
+        CHECK(list.find("399")->position.size() <= halved.size() + 4);
+    }
+}
+
 TEST_CASE("a move that finds no position leaves its node where it was") {
     outline tree = with_placement({1, std::nullopt, string(4096, '\xff')});
     tree.insert(bert, "y", tree.gap("x"));

@@ -292,6 +292,18 @@ crdt::tree_gap<int> any_gap(const tree& list, rng& random) {
     return list.gap({}, index_below(list.size() + 1, random));
 }
 
+/// Writers take turns to insert at one end of a gap. Returns the index of the gap that remains.
+std::size_t crowd_a_gap(tree& list, const writers& ids, rng& random) {
+    std::size_t index = index_below(list.size() + 1, random);
+    const bool is_upwards = random.chance(1, 2);
+    for (auto count = random.below(150); count != 0; --count) {
+        const int node = -1000 - static_cast<int>(count);
+        list.insert(ids.at(wire::as_size(count % ids.size())), node, list.gap({}, index));
+        if (is_upwards) ++index;
+    }
+    return index;
+}
+
 /// Each writer puts a run into one gap of a list, without seeing the others.
 void write_concurrent_runs(rng& random) {
     const writers ids = random_writers(random);
@@ -300,6 +312,8 @@ void write_concurrent_runs(rng& random) {
         const int node = static_cast<int>(random.below(20));
         start.insert(ids.at(index_below(ids.size(), random)), node, any_gap(start, random));
     }
+    const std::size_t index = random.chance(1, 4) ? crowd_a_gap(start, ids, random)
+                                                  : index_below(start.size() + 1, random);
 
     // The run of a writer has the nodes from 100, from 200 or from 300. To be moved, they wait
     // below the first node.
@@ -309,7 +323,6 @@ void write_concurrent_runs(rng& random) {
         if (node % run_span < longest_run)
             start.insert(ids[0], node, start.gap(start.children()[0]));
 
-    const std::size_t index = index_below(start.children().size() + 1, random);
     tree merged;
     int first = 0;
     for (const crdt::replica_id self : ids) {
@@ -339,6 +352,22 @@ std::size_t longest_position(const tree& list) {
     for (const int node : list.children())
         longest = std::max(longest, list.find(node)->position.size());
     return longest;
+}
+
+/// Moves the nodes of a list to the gap after the first one, or before the last. The writers take
+/// turns. Without any, each move has a new id.
+void move_into_one_gap(std::size_t writer_count, bool is_upwards, rng& random) {
+    const writers ids = random_writers(random);
+    tree list;
+    for (int node = 0; node < 10; ++node) list.insert(ids[0], node, list.gap({}));
+    for (std::size_t i = 0; i < 2000; ++i) {
+        const auto self =
+            writer_count == 0 ? crdt::replica_id{random.next()} : ids.at(i % writer_count);
+        const int node = is_upwards ? list.children().front() : list.children().back();
+        list.move(self, node, list.gap({}, is_upwards ? 9 : 1));
+        expect(list.children().at(is_upwards ? 8 : 1) == node, "a node misses its gap");
+    }
+    expect(longest_position(list) <= 32, "positions grow");
 }
 
 } // namespace
@@ -381,6 +410,14 @@ TEST_CASE("positions stay short if writers take turns at the ends of a list (rul
             list.insert(ids.at(index_below(ids.size(), random)), node, gap);
         }
         expect(longest_position(list) <= 12, "positions grow");
+    });
+}
+
+TEST_CASE("positions stay short if all moves go to one end of a gap (rule T5)") {
+    play_seeds(10, [](rng& random) {
+        for (const std::size_t writer_count : {0U, 1U, 2U, 3U})
+            for (const bool is_upwards : {false, true})
+                move_into_one_gap(writer_count, is_upwards, random);
     });
 }
 

@@ -29,7 +29,14 @@ BUGS: dict[str, list[Edit]] = {
     "T5_older_neighbour_first": instead(POSITION, "counter_in(lower) < counter_in(upper)", "false"),
     "T5_no_move_reuses_a_stem": instead(POSITION, "counter_in(neighbour) != counter_ - 1", "true"),
     "T5_any_move_reuses_a_stem": [(POSITION, "if (is_move &&", "@ !BUG &&")],
-    "T5_open_ends_halve": instead(POSITION, "lower.empty() != upper.empty()", "false"),
+    "T5_the_end_halves": instead(POSITION, "counted_stem(lower, 1)", "std::nullopt"),
+    "T5_the_start_halves": instead(POSITION, "counted_stem(upper, -1)", "std::nullopt"),
+    "T5_a_gap_halves_upwards": instead(
+        POSITION, "crowded_stem(lower, common + 1, 1)", "std::nullopt"
+    ),
+    "T5_a_gap_halves_downwards": instead(
+        POSITION, "crowded_stem(upper, common, -1)", "std::nullopt"
+    ),
     "U2_old_dots_unclaimed": unless(STEP, "claimed.merge(undo.fresh.replaced());"),
     "U3_restores_beside_a_later_write": instead(DOTS, "step_.is_later(live)", "false"),
     "U3_restores_an_erased_entry": instead(DOTS, "!step_.overwritten.contains(cancelled)", "true"),

@@ -5,6 +5,7 @@
 #include "../../dot.hpp"
 #include "../sequence/place_bytes.hpp"
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -18,6 +19,8 @@ namespace joinery::crdt::detail {
 
 /// The most bytes of a position.
 inline constexpr std::size_t max_position = 4096;
+/// The widest counter in a stem. It can start from the hashed id that follows any stem.
+inline constexpr std::size_t max_counting_bytes = 4;
 
 inline int byte_or(std::string_view bytes, std::size_t at, int beyond_end) {
     return at < bytes.size() ? static_cast<unsigned char>(bytes[at]) : beyond_end;
@@ -25,12 +28,13 @@ inline int byte_or(std::string_view bytes, std::size_t at, int beyond_end) {
 
 /// The next stem from `bound` towards an open end: upwards for a `step` of 1, downwards for -1.
 /// After k bytes that cannot go further, the next k + 1 are a counter, so n stems take O(log n)
-/// bytes each. Nothing if `bound` is too short for that.
+/// bytes each. The counter's width is limited, since halving may have made k large. Nothing if
+/// `bound` is too short for the counter.
 inline std::optional<std::string> counted_stem(std::string_view bound, int step) {
     const int last_digit = step > 0 ? 255 : 0;
     std::size_t exhausted = 0;
     while (byte_or(bound, exhausted, -1) == last_digit) ++exhausted;
-    const std::size_t length = 2 * exhausted + 1;
+    const std::size_t length = exhausted + (std::min)(exhausted + 1, max_counting_bytes);
     if (bound.size() < length) return std::nullopt;
 
     std::string stem(bound.substr(0, length));
@@ -54,13 +58,33 @@ inline std::string halfway_stem(std::string_view lower, std::string_view upper) 
     }
 }
 
-/// Bytes that lie between the bounds, whatever is appended to them.
+/// Counts in the bytes of `bound` after the first `fixed`, if halving has used up two of them.
+/// That is the sign of many insertions at one end of a gap. Others are better off with halving,
+/// which leaves room on both sides.
+inline std::optional<std::string> crowded_stem(std::string_view bound, std::size_t fixed,
+                                               int step) {
+    const std::string_view rest = bound.substr(fixed);
+    if (!rest.starts_with(std::string(2, step > 0 ? '\xff' : '\0'))) return std::nullopt;
+    std::optional<std::string> stem = counted_stem(rest, step);
+    if (stem) stem->insert(0, bound.substr(0, fixed));
+    return stem;
+}
+
+/// Bytes that lie between the bounds, whatever is appended to them. Two bounds leave open ends
+/// too: a stem can descend freely after all of `lower`, and ascend after its first lesser byte.
 inline std::string stem_between(std::string_view lower, std::string_view upper) {
-    if (lower.empty() != upper.empty()) {
-        auto stem = upper.empty() ? counted_stem(lower, 1) : counted_stem(upper, -1);
-        if (stem) return std::move(*stem);
-    }
-    return halfway_stem(lower, upper);
+    const auto common =
+        static_cast<std::size_t>(std::ranges::mismatch(lower, upper).in1 - lower.begin());
+    std::optional<std::string> stem;
+    if (upper.empty())
+        stem = counted_stem(lower, 1);
+    else if (lower.empty())
+        stem = counted_stem(upper, -1);
+    else if (common == lower.size())
+        stem = crowded_stem(upper, common, -1);
+    else if (byte_or(lower, common, -1) + 1 == byte_or(upper, common, -1))
+        stem = crowded_stem(lower, common + 1, 1);
+    return stem ? std::move(*stem) : halfway_stem(lower, upper);
 }
 
 /// The positions that one dot can take.
