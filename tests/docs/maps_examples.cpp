@@ -7,6 +7,7 @@
 #include <vector>
 
 #include <crdt.hpp>
+#include <crdt/text.hpp>
 #include <crdt/unordered_lww_map.hpp>
 #include <doctest/doctest.h>
 

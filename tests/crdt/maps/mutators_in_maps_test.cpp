@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // In a map, a mutator sees all live dots of its value, but hardly any of the context.
+#include <concepts>
 #include <cstddef>
 #include <string>
 #include <vector>
@@ -48,6 +49,26 @@ void check_in_map(auto fill, std::vector<C (*)(C&, id)> mutators) {
         }
     }
 }
+
+template <class C, class ReadOnly>
+concept is_found_as = requires(const crdt::or_map<std::string, C>& map) {
+    { map.find("key") } -> std::convertible_to<const ReadOnly*>;
+};
+
+// The read-only types that docs/core/maps.md lists.
+static_assert(is_found_as<crdt::or_set<std::string>, crdt::or_set_elements<std::string>>);
+static_assert(is_found_as<crdt::rw_set<std::string>, crdt::rw_set_marks<std::string>>);
+static_assert(is_found_as<crdt::mv_register<std::string>, crdt::mv_register_values<std::string>>);
+static_assert(
+    is_found_as<crdt::voted_register<std::string>, crdt::voted_register_votes<std::string>>);
+static_assert(is_found_as<crdt::ew_flag, crdt::ew_flag_dots>);
+static_assert(is_found_as<crdt::dw_flag, crdt::dw_flag_marks>);
+static_assert(is_found_as<crdt::causal_counter, crdt::causal_counter_amounts>);
+static_assert(is_found_as<crdt::text, crdt::text_content>);
+static_assert(is_found_as<crdt::list<std::string>, crdt::list_content<std::string>>);
+static_assert(is_found_as<crdt::ordered_tree<std::string>, crdt::ordered_tree_nodes<std::string>>);
+static_assert(is_found_as<crdt::or_map<std::string, crdt::text>,
+                          crdt::or_map_values<std::string, crdt::text>>);
 
 } // namespace
 
