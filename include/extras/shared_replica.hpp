@@ -93,6 +93,11 @@ public:
     update_handle update(Field State::* field, F f) {
         return update(gossip::detail::on_field(field, f));
     }
+    /// See gossip::replica::merge_local. It blocks and throws as update does.
+    update_handle merge_local(State delta) {
+        return replica_.write(options_.max_unstored, options_.update_timeout, true,
+                              [&](auto& replica) { replica.merge_local(std::move(delta)); });
+    }
     /// A stamp for a register or a map. A write with it wins over all that this replica has seen.
     /// The exception is a stamp more than max_ahead_ms ahead: an update that loses to it throws.
     crdt::clock_stamp next_stamp() {

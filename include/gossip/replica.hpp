@@ -108,6 +108,25 @@ public:
         return update(detail::on_field(field, f));
     }
 
+    /// Joins a delta that the application has got elsewhere. It is stored and spread as an update
+    /// even if the state had it already, so the ticket covers all of it. Throws value_too_large,
+    /// and changes nothing then.
+    ticket merge_local(State delta) {
+        if (crdt::equal(delta, bottom_)) return latest();
+        shared made{std::move(delta), {}};
+        const std::uint64_t own = begin_update(self(), made);
+        const auto bytes = state_.local.state().complete(made, self(), own);
+        if (const std::size_t oversized = oversized_part(made, bytes.size()))
+            throw value_too_large(oversized);
+        try {
+            state_.merge_local(core_->engine(), self(), made);
+            return commit_update(self(), made, bytes, 0);
+        } catch (const std::bad_alloc&) {
+            core_->abandon_update(true);
+            throw;
+        }
+    }
+
     /// The last update that has changed something, also if its function has thrown.
     ticket latest() const { return core_->latest(); }
 
@@ -303,36 +322,48 @@ private:
         const auto number = [&](shared& all, shared& made) {
             if (crdt::equal(made.state, bottom_)) return;
             changed = true;
-            const auto [own, mark] = core.begin_update(state_, id);
-            if (made.numbers.size() != 0) made.numbers = {};
-            if (mark.counter != 0)
-                made.numbers = crdt::version_vector::of(mark.replica, mark.counter);
+            const std::uint64_t own = begin_update(id, made);
             if constexpr (has_expiring_field) state_.add_expiry_numbers(made, inner);
             bytes = all.complete(made, id, own, std::move(buffer_));
-            // In transit, a part may carry more numbers than it does here.
-            const std::size_t most = inner.settings().max_blob;
-            if (bytes.size() > most - most / 8) oversized = state_.oversized_part(made, most);
+            oversized = oversized_part(made, bytes.size());
             if (oversized != 0 && (inner.settings().check_updates || undo(all)))
                 throw value_too_large(oversized);
             all.numbers.merge(made.numbers);
         };
         try {
             auto made = state_.apply(inner, id, mutate, number, thrown);
-            shared& delta = made.delta;
             if (!changed) {
                 inner.count_update(true);
                 return latest();
             }
-            const auto spread = [&] { state_.spread_update(delta, bytes.size()); };
-            const auto withhold = [&] { state_.withhold(delta); };
-            const ticket logged = core.commit_update(
-                state_, {bytes, delta.numbers.get(id), oversized}, spread, withhold);
+            const ticket logged = commit_update(id, made.delta, bytes, oversized);
             if (bytes.capacity() <= 4096) buffer_ = std::move(bytes);
             return logged;
         } catch (const std::bad_alloc&) {
             core.abandon_update(changed);
             throw;
         }
+    }
+
+    /// Returns the update's number, and leaves the delta no numbers but the mark of this run.
+    std::uint64_t begin_update(crdt::replica_id id, shared& delta) {
+        const auto [own, mark] = core_->begin_update(state_, id);
+        if (delta.numbers.size() != 0) delta.numbers = {};
+        if (mark.counter != 0) delta.numbers = crdt::version_vector::of(mark.replica, mark.counter);
+        return own;
+    }
+    /// The size of a part that no peer would take, in a delta of so many bytes; 0 if there is none.
+    std::size_t oversized_part(const shared& delta, std::size_t bytes) const {
+        // In transit, a part may carry more numbers than it does here.
+        const std::size_t most = core_->engine().settings().max_blob;
+        return bytes > most - most / 8 ? state_.oversized_part(delta, most) : 0;
+    }
+    ticket commit_update(crdt::replica_id id, shared& delta, std::span<const std::byte> bytes,
+                         std::size_t oversized) {
+        const auto spread = [&] { state_.spread_update(delta, bytes.size()); };
+        const auto withhold = [&] { state_.withhold(delta); };
+        return core_->commit_update(state_, {bytes, delta.numbers.get(id), oversized}, spread,
+                                    withhold);
     }
 
     /// Rebuilds the state as it was before the open update. False if the disk or the memory fails.

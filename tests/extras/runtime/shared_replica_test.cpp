@@ -157,6 +157,19 @@ TEST_CASE_FIXTURE(machine, "a write takes effect although another has come after
     CHECK(shared.read([](const service& state) { return *state.counts.find(1); }) == 7);
 }
 
+TEST_CASE_FIXTURE(machine, "a merged delta waits for the disk, also if the state had it already") {
+    shared_replica shared(settings("anna"), parts());
+    service device;
+    device.hits.increment({7}, 5);
+    REQUIRE(shared.merge_local(device).wait(by::here, ample));
+    is_stalled = true;
+    const auto again = shared.merge_local(device);
+    CHECK_FALSE(again.wait(by::here, 20ms));
+    is_stalled = false;
+    CHECK(again.wait(by::here, ample));
+    CHECK(shared.read(hits_in) == 5);
+}
+
 TEST_CASE("undoing an oversized update keeps the local members of the state") {
     gossip::identity who;
     who.name = "anna";

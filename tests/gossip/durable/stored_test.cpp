@@ -217,6 +217,59 @@ TEST_CASE("a peer that has an update by repair alone confirms it once it is stor
     CHECK(all.on_disk(1).items.contains("milk"));
 }
 
+TEST_CASE("a merged delta is stored once and spread, and a removal in it rebuilds no index") {
+    cluster all(3, 3);
+    replica& server = all.net.engine(0);
+    cart device;
+    for (int n = 0; n < 200; ++n) device.items.add({7}, "item " + std::to_string(n));
+    CHECK(all.reaches(server.merge_local(device), by::majority_stored));
+    all.run(3s);
+    const std::uint64_t rebuilds = server.statistics().index_rebuilds;
+    const std::uint64_t log_bytes = server.statistics().replica->log_bytes;
+
+    cart delta{device.items.remove({7}, "item 5")};
+    delta.items.merge(device.items.add({7}, std::string(500, 'x')));
+    const auto received = joinery::wire::decode<cart>(joinery::wire::encode(delta));
+    const auto ticket = server.merge_local(received);
+    CHECK(all.reaches(ticket, by::majority_stored));
+    CHECK(server.merge_local({}) == ticket);
+    all.run(1s);
+    for (std::size_t i = 0; i < 3; ++i) CHECK(all.on_disk(i) == device);
+    CHECK(server.root() == all.net.engine(1).root());
+    CHECK(server.statistics().index_rebuilds == rebuilds);
+    CHECK(server.statistics().replica->log_bytes - log_bytes < 700);
+}
+
+TEST_CASE("a merged delta that the state had already waits for a majority too") {
+    cluster all(3, 3);
+    all.net.partition({{0}});
+    cart device;
+    device.items.add({7}, "milk");
+    CHECK(all.reaches(all.net.engine(0).merge_local(device), by::here));
+    all.restart(0);
+    REQUIRE(all.net.engine(0).state() == device);
+
+    const auto ticket = all.net.engine(0).merge_local(device);
+    CHECK_FALSE(all.reaches(ticket, by::majority_stored, 3s));
+    all.net.heal();
+    CHECK(all.reaches(ticket, by::majority_stored, 60s));
+    CHECK((all.on_disk(1) == device || all.on_disk(2) == device));
+}
+
+TEST_CASE("a merged delta with too large a value changes nothing") {
+    gossip::identity who;
+    who.name = "anna";
+    gossip::config small = gossip::config_of(who);
+    small.max_blob = 4000;
+    replica server(who, small);
+    cart device;
+    device.items.add({7}, "milk");
+    device.items.add({7}, std::string(5000, 'x'));
+    CHECK_THROWS_AS(server.merge_local(device), gossip::value_too_large);
+    CHECK(server.state() == cart{});
+    CHECK(server.latest() == gossip::ticket{});
+}
+
 TEST_CASE("peers confirm at once, and not once an interval") {
     cluster all(3, 3);
     all.net.set_faults({0, 0, 1ms, 1ms});

@@ -119,6 +119,18 @@ public:
         return made;
     }
 
+    /// Merges a delta as an update of `self`, which `received` does not get. True if it is new.
+    bool merge_own(crdt::replica_id self, const State& delta, crdt::report& found) {
+        writer_ = self;
+        auto news = begin_change(delta, state_);
+        auto watched = watches.begin_change();
+        const bool grew = join(delta, found, nullptr, nullptr).grew;
+        if (grew) watched.commit(detail::visible_part(delta));
+        watched.dismiss();
+        end_change(grew, std::move(news));
+        return grew;
+    }
+
     /// Learns the dots of a context. Precondition: it was taken under the live entries held here.
     bool absorb(const State& context, crdt::report& found) {
         if constexpr (requires { context.only_numbers(); }) merge(context.only_numbers(), found);

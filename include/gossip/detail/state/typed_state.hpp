@@ -104,6 +104,17 @@ public:
         return made;
     }
 
+    /// See indexed_state::merge_own. The core reports what is wrong with the delta.
+    bool merge_local(engine_core& core, crdt::replica_id writer, const State& delta) {
+        crdt::report found;
+        const bool grew = local.merge_own(writer, delta, found);
+        const std::uint64_t conflicts = found.double_spent.size() + found.conflicting_stamps.size();
+        if (conflicts != 0) core.emit_event(event_kind::conflict, conflicts);
+        core.note_stamp(crdt::max_stamp(delta));
+        report_plain_stamps(core, delta);
+        return grew;
+    }
+
     /// See engine::next_stamp. A wrong clock elsewhere could empty an expiring_map, so a state with
     /// one needs a wall time to refuse that.
     crdt::clock_stamp next_stamp(engine_core& core, std::uint64_t wall_ms) const {
