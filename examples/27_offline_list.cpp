@@ -48,11 +48,14 @@ void serve(document& doc, int port) {
     if (!http.listen("127.0.0.1", port)) throw std::runtime_error("cannot listen on that port");
 }
 
-bool sync_with(document& doc, int port) {
-    httplib::Client http("127.0.0.1", port);
+// `server` is PORT, or PORT/NAME if it has many lists, like example 30.
+bool sync_with(document& doc, const std::string& server) {
+    std::size_t digits = 0;
+    httplib::Client http("127.0.0.1", std::stoi(server, &digits));
+    const std::string path = server.substr(digits) + "/sync";
     const auto post = [&](const std::vector<std::byte>& request) {
         for (int attempt = 0; attempt < 25; ++attempt) { // a request is safe to repeat
-            const auto reply = http.Post("/sync", as_text(request), "application/octet-stream");
+            const auto reply = http.Post(path, as_text(request), "application/octet-stream");
             if (reply && reply->status == 200) return reply->body;
             std::this_thread::sleep_for(std::chrono::milliseconds(200));
         }
@@ -81,7 +84,8 @@ int main(int argc, char** argv) try {
     const bool is_server = argc == 4 && verb == "serve";
     if (!is_server && !(argc == 5 && (verb == "add" || verb == "remove" || verb == "sync")))
         throw std::runtime_error("usage: FILE serve PORT, or FILE LEASE (add ITEM | remove ITEM | "
-                                 "sync PORT)\nThe list is in FILE.d. Keep LEASE.d out of backups.");
+                                 "sync PORT[/NAME])\n"
+                                 "The list is in FILE.d. Keep LEASE.d out of backups.");
     const std::string file = argv[1], what = argv[argc - 1];
     storage::any_backend folder = storage::file_backend{file + ".d"}, id_cache;
     if (!is_server) id_cache = storage::file_backend{std::string(argv[2]) + ".d"};
@@ -92,7 +96,7 @@ int main(int argc, char** argv) try {
     if (is_server) serve(doc, std::stoi(what));
     if (verb == "add") doc.update([&](list& all, auto id) { return all.add(id, what); });
     if (verb == "remove") doc.update([&](list& all, auto id) { return all.remove(id, what); });
-    const bool has_failed = verb == "sync" && !sync_with(doc, std::stoi(what));
+    const bool has_failed = verb == "sync" && !sync_with(doc, what);
     for (const std::string& item : doc.state().elements()) std::cout << item << '\n';
     return has_failed ? 1 : 0;
 } catch (const std::exception& error) {

@@ -83,7 +83,7 @@ set(tutorial_of_22_sales_job docs/extras/first-job.md sqlite3)
 set(tutorial_of_23_checkpointer docs/checkpointer/tutorial.md)
 
 # joinery_python_test(<example>): its test is <example>.py, called with the program, for 24_rooms
-# also with a browser, and for 28_mqtt with a broker.
+# also with a browser, for 28_mqtt with a broker, and for 30_list_cluster with a device.
 function(joinery_python_test name)
   find_package(Python3 3.15 COMPONENTS Interpreter)
   if(NOT Python3_FOUND)
@@ -107,6 +107,8 @@ function(joinery_python_test name)
       return()
     endif()
     set(tool "${JOINERY_MOSQUITTO_BROKER}")
+  elseif(name STREQUAL "30_list_cluster")
+    set(tool $<TARGET_FILE:joinery_example_27_offline_list>)
   endif()
   add_test(NAME examples.${name}
     COMMAND "${Python3_EXECUTABLE}" -B "${CMAKE_CURRENT_SOURCE_DIR}/${name}.py"
