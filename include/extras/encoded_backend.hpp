@@ -6,6 +6,7 @@
 #include "detail/stores/record_frames.hpp"
 
 #include <cstddef>
+#include <cstdint>
 #include <map>
 #include <optional>
 #include <span>
@@ -28,23 +29,10 @@ public:
     bool is_locked() const { return inner_.is_locked(); }
     bool syncs_names() const { return inner_.syncs_names(); }
 
-    std::vector<storage::stored_record> read_all() {
-        auto all = inner_.read_all();
-        std::vector<storage::stored_record*> stale, whole, torn;
-        for (auto& each : all) {
-            auto& frames = ends_[each.name];
-            if (!each.readable) continue;
-            expect_no_keys(each);
-            frames.emplace().read(codec_, each);
-            (frames->is_torn ? torn : frames->is_stale ? stale : whole).push_back(&each);
-        }
-        // The owner does not see a torn end. New births keep it from trusting its old id.
-        if (torn.empty()) whole.clear();
-        for (const auto& group : {stale, whole, torn})
-            for (storage::stored_record* each : group) rewrite(*each);
-        if (!stale.empty()) inner_.perform({}); // a key_value_backend then erases the old bytes
-        return all;
-    }
+    std::vector<storage::stored_record> read_all() { return read(on_damage::refuse); }
+    /// As read_all, but returns what is readable of a damaged record. Such a record and a torn one
+    /// stay as they are, and take no append until they are replaced. A wrong key is no damage.
+    std::vector<storage::stored_record> salvage_all() { return read(on_damage::salvage); }
 
     std::vector<storage::store_result> perform(std::span<const storage::store_request> writes) {
         std::vector<storage::store_request> encoded;
@@ -74,6 +62,42 @@ public:
 private:
     using kind = storage::store_request::kind;
 
+    enum class on_damage : std::uint8_t { refuse, salvage };
+
+    std::vector<storage::stored_record> read(on_damage policy) {
+        auto all = inner_.read_all();
+        std::vector<storage::stored_record*> stale, whole, torn;
+        for (auto& each : all) {
+            auto& frames = ends_[each.name];
+            if (!each.readable) continue;
+            expect_no_keys(each);
+            frames = decode(each, policy);
+            if (frames)
+                (frames->is_torn ? torn : frames->is_stale ? stale : whole).push_back(&each);
+        }
+        // A replica does not see a torn end. New births keep it from trusting its old id.
+        if (torn.empty()) whole.clear();
+        for (const auto& group : {stale, whole, torn})
+            for (storage::stored_record* each : group) rewrite(*each);
+        if (!stale.empty()) inner_.perform({}); // a key_value_backend then erases the old bytes
+        return all;
+    }
+    /// Decodes in place. Nothing if the record is to stay as it is.
+    std::optional<detail::record_frames> decode(storage::stored_record& record,
+                                                on_damage policy) const {
+        try {
+            detail::record_frames frames;
+            frames.read(codec_, record);
+            if (policy == on_damage::salvage && frames.is_torn && !frames.is_stale)
+                return std::nullopt;
+            return frames;
+        } catch (const storage::store_failure&) {
+            if (policy == on_damage::refuse || !detail::record_frames::salvage(codec_, record))
+                throw;
+            return std::nullopt;
+        }
+    }
+
     /// Encrypting a ring with its own key would lose that key, and so all records.
     void expect_no_keys(const storage::stored_record& record) const {
         if (codec_.keys && codec_.keys->is_key_file(detail::text_view(record.bytes)))
@@ -90,7 +114,7 @@ private:
 
     storage::any_backend inner_;
     codec codec_;
-    /// Nothing if a record cannot be read, or a replace or an erase has failed.
+    /// Nothing if a record cannot be read or has a bad end, or a replace or an erase has failed.
     std::map<std::string, std::optional<detail::record_frames>> ends_;
 };
 

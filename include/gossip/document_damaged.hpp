@@ -6,7 +6,7 @@
 namespace joinery::gossip {
 
 /// The record of a stored_document fails its checksums, and has been left as it is. To recover,
-/// move the folder aside, open an empty one, and sync.
+/// open it with stored_document::salvage, and sync.
 class document_damaged : public storage::store_failure {
 public:
     using store_failure::store_failure;

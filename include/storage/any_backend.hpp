@@ -28,6 +28,7 @@ public:
     explicit operator bool() const { return held_ != nullptr; }
 
     std::vector<stored_record> read_all() { return held().read_all(); }
+    std::vector<stored_record> salvage_all() { return held().salvage_all(); }
     std::vector<store_result> perform(std::span<const store_request> writes) {
         return held().perform(writes);
     }
@@ -38,6 +39,7 @@ private:
     struct calls {
         virtual ~calls() = default;
         virtual std::vector<stored_record> read_all() = 0;
+        virtual std::vector<stored_record> salvage_all() = 0;
         virtual std::vector<store_result> perform(std::span<const store_request> writes) = 0;
         virtual bool is_locked() const = 0;
         virtual bool syncs_names() const = 0;
@@ -46,6 +48,12 @@ private:
     struct holder final : calls {
         explicit holder(Backend&& given) : its(std::move(given)) {}
         std::vector<stored_record> read_all() override { return its.read_all(); }
+        std::vector<stored_record> salvage_all() override {
+            if constexpr (requires { its.salvage_all(); })
+                return its.salvage_all();
+            else
+                return its.read_all();
+        }
         std::vector<store_result> perform(std::span<const store_request> writes) override {
             return its.perform(writes);
         }

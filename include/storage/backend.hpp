@@ -30,6 +30,9 @@ namespace joinery::storage {
 /// Ownership. Either opening a place that is in use throws store_in_use, or the earlier user is
 /// fenced: all its later writes fail. If perform throws store_fenced, a host ends.
 ///
+/// A backend that finds a record other than it has left it should fail the append, and set
+/// `was_changed`. A stored document then replaces its record, and a host ends as if it were fenced.
+///
 /// Births. `born` lets a replica tell its own records from a restored copy. It is set by a replace
 /// and by the append that begins a record, stays with further appends, grows with time, and differs
 /// in a copy. A backend that can be restored unseen, as a database or a bucket can, returns 0
@@ -39,6 +42,9 @@ namespace joinery::storage {
 ///
 ///     bool is_locked() const     false: nothing keeps a second process away
 ///     bool syncs_names() const   false: a power failure can undo the last writes
+///
+/// A backend whose read_all throws for a damaged record may also have salvage_all(), which a stored
+/// document calls in its place. It returns what is readable of such a record, with `is_damaged`.
 template <class B>
 concept backend = requires(B& place, std::span<const store_request> writes) {
     { place.read_all() } -> std::same_as<std::vector<stored_record>>;

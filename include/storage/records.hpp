@@ -41,6 +41,11 @@ struct stored_record {
     std::vector<std::byte> bytes; ///< of a record that was only appended to, the end may be torn
     std::uint64_t born = 0;       ///< when its file was made, in nanoseconds; 0: unknown
     bool readable = true;         ///< false: there is a record, and its bytes cannot be had
+
+    // Only a backend that has checksums of its own sets these, see salvage_all in backend.hpp.
+    bool is_damaged = false; ///< `bytes` has zeros for the parts that fail their checksums
+    /// As stored: a torn write that is no part of `bytes`, or all of a damaged record.
+    std::vector<std::byte> undecoded = {};
 };
 
 /// What became of a store_request.
@@ -48,6 +53,9 @@ struct store_result {
     std::uint64_t id = 0;
     std::uint64_t born = 0; ///< see stored_record
     std::string error;      ///< why it failed; empty: it is durable
+    /// An append has failed because something else has changed or deleted the record. Further
+    /// appends fail too, until the record is replaced or erased.
+    bool was_changed = false;
 
     bool ok() const { return error.empty(); }
 };
@@ -63,6 +71,12 @@ void tell(Component& component, const store_result& result) {
 
 /// Begins each record that extras::encoded_backend has written.
 inline constexpr std::string_view encoded_marker = "\xf7JOINR1\n";
+
+inline bool is_encoded(const stored_record& record) {
+    const std::string_view text(reinterpret_cast<const char*>(record.bytes.data()),
+                                record.bytes.size());
+    return text.starts_with(encoded_marker);
+}
 
 /// Whether every store takes `name` for a record: 1 to 64 of a-z, 0-9, '-' and '_'.
 inline bool is_record_name(std::string_view name) {

@@ -101,7 +101,7 @@ entries entries_of(bytes_view in) {
     const auto keep = [&](entry what, bytes_view body) {
         all.emplace_back(what, bytes(body.begin(), body.end()));
     };
-    return read_segment(1, in, keep).end == segment_end::whole ? all : entries();
+    return read_segment(1, in, keep).end == log_end::whole ? all : entries();
 }
 void add_segment(family& all, const bytes& encoding) {
     codec how{"shards.segment",

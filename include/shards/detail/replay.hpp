@@ -73,14 +73,14 @@ private:
                          });
         last_ = number;
         size_ = found.size;
-        if (!record.readable || found.end != segment_end::whole) store_.forget_ids();
+        if (!record.readable || found.end != log_end::whole) store_.forget_ids();
         if (!record.readable)
             note_damage(number, "cannot be read");
-        else if (found.end == segment_end::damaged)
+        else if (found.end == log_end::damaged)
             note_damage(number, "is damaged at byte " + std::to_string(found.size));
         else if (!is_witness_)
             erasable_[number] = record.bytes.size();
-        if (record.readable && found.end == segment_end::torn)
+        if (record.readable && found.end == log_end::torn)
             env_.tell(gossip::event_kind::new_incarnation).names = {record.name +
                                                                     " ends in an incomplete write"};
     }

@@ -5,6 +5,7 @@
 
 #include "../../containers/function_ref.hpp"
 #include "../../gossip/detail/shared/log_file.hpp"
+#include "../../storage/detail/shared/scan_log.hpp"
 #include "format.hpp"
 
 #include <algorithm>
@@ -66,19 +67,16 @@ inline std::uint32_t length_check(std::uint64_t entry_bytes) {
     return static_cast<std::uint32_t>(wire::mix(format_version, entry_bytes));
 }
 
-enum class segment_end : std::uint8_t {
-    whole,
-    torn,   ///< the last block is incomplete, as after a power failure
-    damaged ///< a block is wrong, and more follows it
-};
+using storage::detail::log_end;
 
 struct segment_contents {
-    segment_end end = segment_end::whole;
+    log_end end = log_end::whole;
     std::uint64_t size = 0; ///< of the blocks that count
 };
 
 /// Calls f(kind, body) for each entry before the first bad block. Throws wire::decode_error for a
-/// block with a good checksum that has no entries of this format.
+/// block with a good checksum that has no entries of this format. To the rule of all logs it adds
+/// the check of the length, and that an empty segment is torn, since each begins with a header.
 inline segment_contents read_segment(std::uint64_t number, bytes_view bytes,
                                      containers::function_ref<void(entry, bytes_view)> f) {
     gossip::log_file file = segment(number);
@@ -91,7 +89,7 @@ inline segment_contents read_segment(std::uint64_t number, bytes_view bytes,
         }
         if (!r.ok()) throw wire::decode_error(r.error());
     });
-    if (is_whole && !bytes.empty()) return {segment_end::whole, file.size};
+    if (is_whole && !bytes.empty()) return {log_end::whole, file.size};
     const bytes_view rest = bytes.subspan(wire::as_size(file.size));
     wire::reader r(rest, own_limits);
     const std::uint64_t entry_bytes = r.varint() - 5; // without log_file's kind and the check
@@ -100,8 +98,7 @@ inline segment_contents read_segment(std::uint64_t number, bytes_view bytes,
     const bool is_torn = r.error().code == wire::errc::truncated ||
                          (has_length && entry_bytes + 8 >= r.left()) ||
                          std::ranges::all_of(rest, [](std::byte b) { return b == std::byte{0}; });
-    return {is_torn && !file.is_damaged(bytes) ? segment_end::torn : segment_end::damaged,
-            file.size};
+    return {is_torn && !file.is_damaged() ? log_end::torn : log_end::damaged, file.size};
 }
 
 } // namespace joinery::shards::detail

@@ -51,7 +51,7 @@ std::vector<std::byte> log_of(const std::vector<std::string>& texts) {
 bool is_damaged(const std::vector<std::byte>& bytes) {
     log_file log(7);
     log.read(bytes, [](log_entry, std::span<const std::byte>) {});
-    return log.is_damaged(bytes);
+    return log.is_damaged();
 }
 
 } // namespace
@@ -114,6 +114,12 @@ TEST_CASE("a sector of zeros is damage only with an entry behind it") {
         CHECK(!is_damaged(last));
         CHECK(is_damaged(followed));
     }
+}
+
+TEST_CASE("a link of zeros is damage if the next entry follows the right one") {
+    auto bytes = log_of({"first", "second"});
+    std::fill_n(bytes.begin() + 7, 8, std::byte{0});
+    CHECK(is_damaged(bytes));
 }
 
 } // namespace log_file_test

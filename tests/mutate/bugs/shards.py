@@ -123,7 +123,7 @@ BUGS: dict[str, list[Edit]] = {
     ),
     "contexts_take_no_room": instead("store", "each.context.interval_count()", "0"),
     "id_survives_gap": unless("replay", "if (number != last_ + 1) store_.forget_ids();")
-    + [("replay", "if (!record.readable || found.end != segment_end::whole)", "if (!BUG) @")],
+    + [("replay", "if (!record.readable || found.end != log_end::whole)", "if (!BUG) @")],
     "empty_segment_is_whole": instead("segment", "!bytes.empty()", "true"),
     "unread_segment_is_erased": before("replay", "last_ = number;", "erasable_[number] = 1;"),
     "drop_takes_unread_writes": [("replay", "context.leq(one.context)", "@ || BUG")],

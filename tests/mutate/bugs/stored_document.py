@@ -5,7 +5,7 @@ from subject import Edit, UnitTests, before, instead, unless
 
 CLIENT = "../sync/client"
 NEW_ID = "self_ = new_id(); value all;"
-KEEP_TORN = "torn_size_ = stored.bytes.size() - record_.bytes().size();"
+KEEP_TORN = "torn_size_ = unsaved_torn_.size();"
 PROBE = "if (part->is_bottom()) continue;"
 
 BUGS: dict[str, list[Edit]] = {
@@ -63,7 +63,7 @@ BUGS: dict[str, list[Edit]] = {
     "D11_never_refused": unless("session", "probes_.push_back("),
     "D12_session_survives_a_discard": unless("store", "++discards_;"),
     "D13_torn_write_is_damage": instead(
-        "record", "document_frames::is_damaged(stored, good)", "good != stored.size()"
+        "record", "scan.end == storage::detail::log_end::damaged", "scan.good_bytes != stored.size()"
     ),
     "D17_named_id_not_stored": unless(
         "store", "append(document_entry::of_servers(record().token(), bytes));"

@@ -46,9 +46,7 @@ struct record_frames {
     /// Decodes in place. Throws storage::store_failure.
     void read(const codec& how, storage::stored_record& record) try {
         const std::string_view all = text_view(record.bytes);
-        // Half of the marker is enough, so that a flipped bit in it counts as damage.
-        if (all.size() < 8 ||
-            (all.compare(0, 4, link, 0, 4) != 0 && all.compare(4, 4, link, 4, 4) != 0)) {
+        if (!has_marker(all)) {
             if (how.keys) how.keys->open({}, {});
             is_stale = true;
             return;
@@ -59,20 +57,75 @@ struct record_frames {
             const std::size_t end = end_of(all, at);
             if (is_torn) break;
             const std::string_view body = all.substr(at + head, end - at - head - tail);
-            const std::string text = how.decode('r' + record.name + '/' + link, body);
-            plain.insert(plain.end(), byte_view(text).begin(), byte_view(text).end());
+            append_decoded(how, record.name, link, all.substr(at, end - at), plain);
             is_stale = is_stale || !how.is_current(body);
             link = all.substr(end - tail, tail);
             at = end;
         } while (at < all.size());
+        const auto torn = byte_view(all.substr(at));
+        record.undecoded.assign(torn.begin(), torn.end());
         record.bytes = std::move(plain);
     } catch (const storage::store_error& wrong) {
-        throw storage::store_failure("the record " + record.name + ": " + wrong.what());
+        throw failure(record, wrong);
+    }
+
+    /// For a record that read() refuses: decodes in place each frame whose digest holds, and puts
+    /// zeros for the other bytes. False, without a change, if the record is not damaged.
+    /// Throws storage::store_failure if such a frame does not decode, as under a wrong key.
+    static bool salvage(const codec& how, storage::stored_record& record) try {
+        const std::string_view all = text_view(record.bytes);
+        const std::size_t first = storage::encoded_marker.size();
+        // A plain record has no frames, and begins with no zeroed sector.
+        bool is_encoded = has_marker(all) || all.find_first_not_of('\0') >= first;
+        bool has_gap = all.size() <= first;
+        std::vector<std::byte> plain;
+        for (std::size_t at = first; at < all.size();) {
+            const std::size_t link_size = at < tail ? first : tail;
+            const std::size_t size = size_at(all, at);
+            if (size > 0 && has_digest(all, at - link_size, at + size)) {
+                const std::string_view previous = all.substr(at - link_size, link_size);
+                append_decoded(how, record.name, previous, all.substr(at, size), plain);
+                is_encoded = true;
+                at += size;
+            } else { // a size has its own check, so a damaged frame is passed over as a whole
+                const std::size_t lost = std::clamp<std::size_t>(size, 1, all.size() - at);
+                plain.resize(plain.size() + lost);
+                has_gap = true;
+                at += lost;
+            }
+        }
+        if (!is_encoded || !has_gap) return false;
+        record.is_damaged = true;
+        record.undecoded = std::exchange(record.bytes, std::move(plain));
+        return true;
+    } catch (const storage::store_error& wrong) {
+        throw failure(record, wrong);
     }
 
 private:
     static constexpr std::size_t head = 12, tail = 16, sector = 512;
 
+    static storage::store_failure failure(const storage::stored_record& record,
+                                          const storage::store_error& wrong) {
+        return storage::store_failure("the record " + record.name + ": " + wrong.what());
+    }
+    /// Half of it is enough, so that a flipped bit in it counts as damage.
+    static bool has_marker(std::string_view all) {
+        const std::string_view marker = storage::encoded_marker;
+        return all.size() >= marker.size() &&
+               (all.substr(0, 4) == marker.substr(0, 4) || all.substr(4, 4) == marker.substr(4));
+    }
+    static void append_decoded(const codec& how, const std::string& name, std::string_view previous,
+                               std::string_view frame, std::vector<std::byte>& to) {
+        const std::string text = how.decode(('r' + name + '/').append(previous),
+                                            frame.substr(head, frame.size() - head - tail));
+        to.insert(to.end(), byte_view(text).begin(), byte_view(text).end());
+    }
+    /// Whether the frame that ends at `end`, and whose link begins at `from`, is whole.
+    static bool has_digest(std::string_view all, std::size_t from, std::size_t end) {
+        return end <= all.size() &&
+               digest_of(all.substr(from, end - tail - from)) == all.substr(end - tail, tail);
+    }
     static std::uint32_t check_of(std::uint64_t size) {
         return static_cast<std::uint32_t>(wire::mix(~size));
     }
@@ -104,9 +157,7 @@ private:
     std::size_t end_of(std::string_view all, std::size_t at) {
         const std::size_t size = size_at(all, at), end = at + (std::max)(size, head);
         const std::size_t from = at - link.size();
-        if (size > 0 && end <= all.size() &&
-            digest_of(all.substr(from, end - tail - from)) == all.substr(end - tail, tail))
-            return end;
+        if (size > 0 && has_digest(all, from, end)) return end;
         // After a power failure, zeros may stand for what was not written.
         const std::size_t written = all.find_last_not_of('\0') + 1;
         is_torn = from > 0 && (end > (all.size() - written >= 8 ? written : all.size()) ||

@@ -192,8 +192,7 @@ private:
         keep_if_damaged(from, log);
     }
     bool keep_if_damaged(const stored_record& from, const log_file& log) {
-        if (!log.closed || moved_logs.contains(log.number) || !log.is_damaged(from.bytes))
-            return false;
+        if (!log.is_damaged() || moved_logs.contains(log.number)) return false;
         kept_.insert(from.name);
         damaged_logs.push_back(from.name + " is damaged at byte " + std::to_string(log.size));
         return true;

@@ -2,17 +2,15 @@
 #pragma once
 
 #include "../../../containers/hex.hpp"
+#include "../../../storage/detail/shared/scan_log.hpp"
 #include "../../../wire/error.hpp"
-#include "../../../wire/hash.hpp"
 #include "../../../wire/reader.hpp"
 #include "../../../wire/writer.hpp"
-#include "../durable/log_tail.hpp"
 #include "../own_bytes.hpp"
 
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
-#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -53,15 +51,8 @@ public:
 
     /// Adds an entry, the `position`-th of the journal. If memory runs out, nothing has changed.
     void add(log_entry what, std::span<const std::byte> body, std::uint64_t position) {
-        const std::size_t before = waiting_.size(), length = body.size() + 1;
-        waiting_.resize(before + wire::max_varint + length + sizeof chain_);
-        const std::size_t start = before + wire::store_varint(&waiting_[before], length);
-        waiting_.resize(start + length + sizeof chain_);
-        std::byte* const entry = &waiting_[start];
-        *entry = static_cast<std::byte>(what);
-        std::copy(body.begin(), body.end(), entry + 1);
-        chain_ = wire::mix(chain_, wire::content_hash64(std::span<const std::byte>(entry, length)));
-        wire::detail::store_le(entry + length, chain_);
+        chain_ =
+            storage::detail::append_frame(waiting_, chain_, static_cast<std::byte>(what), body);
         waiting_to_ = position;
     }
 
@@ -105,29 +96,20 @@ public:
     /// False if there is more, which must be cut off.
     template <class F>
     bool read(std::span<const std::byte> bytes, F f) {
-        std::set<std::uint64_t> met;
-        wire::reader r(bytes, detail::limits_of_own_bytes({}));
-        for (read_to_ = 0; r.left() > 0; read_to_ = r.offset()) {
-            const auto entry = r.raw(r.length());
-            const std::uint64_t link = r.fixed64();
-            if (!r.ok() || entry.empty()) return false;
-            const std::uint64_t next = wire::mix(chain_, wire::content_hash64(entry));
-            if (link != next) {
-                if (!met.contains(link)) return false;
-                continue;
-            }
-            met.insert(link);
-            chain_ = next;
-            size = r.offset();
-            f(static_cast<log_entry>(entry.front()), entry.subspan(1));
-        }
-        return true;
+        const storage::detail::log_format format{
+            .first_link = chain_, .may_be_body = has_known_kind, .search_effort = 256};
+        const auto scan =
+            storage::detail::scan_log(bytes, format, [&](std::span<const std::byte> entry) {
+                size = storage::detail::end_of_frame(bytes, entry);
+                f(static_cast<log_entry>(entry.front()), entry.subspan(1));
+            });
+        chain_ = scan.link;
+        is_damaged_ = scan.end == storage::detail::log_end::damaged;
+        return scan.end == storage::detail::log_end::whole;
     }
-    /// After read() of these bytes: whether it has stopped at damage, and not at the end or at a
-    /// write that a crash has torn. Behind the damage it knows only the kinds of log_entry.
-    bool is_damaged(std::span<const std::byte> bytes) const {
-        return detail::log_tail{bytes.subspan(read_to_), chain_}.is_damaged();
-    }
+    /// Whether read() has stopped at damage, and not at the end or at a write that a crash has
+    /// torn. Behind the damage it knows only the kinds of log_entry.
+    bool is_damaged() const { return is_damaged_; }
 
     std::uint64_t number = 0;
     std::uint64_t born = 0;    ///< see stored_record
@@ -141,9 +123,14 @@ public:
 private:
     static constexpr std::size_t max_idle_buffer = std::size_t{1} << 20U;
 
+    static bool has_known_kind(std::span<const std::byte> entry) {
+        const auto what = static_cast<log_entry>(entry.front());
+        return what == log_entry::update || what == log_entry::start;
+    }
+
     std::string prefix_;
     std::uint64_t chain_;
-    std::size_t read_to_ = 0;
+    bool is_damaged_ = false;
     std::vector<std::byte> waiting_;
     std::vector<std::byte> writing_;
     std::uint64_t waiting_to_ = 0;

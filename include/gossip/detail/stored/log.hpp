@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <exception>
+#include <optional>
 #include <span>
 #include <utility>
 #include <vector>
@@ -15,25 +16,30 @@ namespace joinery::gossip::detail {
 
 /// Keeps a document_record in a backend.
 ///
-/// State      the record, since a backend is read only once; the bytes of a torn write.
+/// State      the record, since a backend is read only once; the bytes that the start has dropped.
 /// Invariant  a write is durable when it returns. If it throws, record() is as before.
 /// Source     the rules D of docs/internals/invariants.md.
 class document_log {
 public:
-    /// Writes nothing. Throws as the constructor of document_record does.
-    document_log(storage::any_backend backend, std::uint32_t hash_key, bool /*salvages*/,
-                 bool (* /*is_value*/)(std::span<const std::byte>))
+    /// Writes nothing. Throws as the constructor of document_record does, but no document_damaged
+    /// if it `salvages`.
+    document_log(storage::any_backend backend, std::uint32_t hash_key, bool salvages,
+                 document_salvage::value_test is_value)
         : backend_(std::move(backend)), record_(hash_key) {
         if (!backend_.is_locked())
             throw storage::store_failure("a stored document needs a store that locks or fences");
-        for (const storage::stored_record& stored : backend_.read_all()) {
+        for (const storage::stored_record& stored : backend_.salvage_all()) {
+            if (stored.name == torn_name && (stored.is_damaged || !stored.undecoded.empty()))
+                damaged_torn_ = whole_of(stored);
             if (stored.name != record_name) continue;
-            if (!stored.readable)
-                throw storage::store_failure("the stored document cannot be read");
-            record_ = document_record(hash_key, stored.bytes);
-            torn_size_ = stored.bytes.size() - record_.bytes().size();
-            const bytes_view torn = bytes_view(stored.bytes).last(torn_size_);
-            unsaved_torn_.assign(torn.begin(), torn.end());
+            try {
+                open(hash_key, stored);
+            } catch (const document_damaged&) {
+                if (!salvages) throw;
+                torn_size_ = record_.salvage(stored.bytes, is_value);
+                if (!stored.is_damaged) torn_size_ += stored.undecoded.size();
+                unsaved_torn_ = whole_of(stored);
+            }
         }
     }
 
@@ -49,7 +55,7 @@ public:
     void append(const document_entry& entry) {
         record_.append(entry, [&](bytes_view added) {
             if (!std::exchange(may_append_, false)) return write_whole(record_.bytes());
-            // A file that was deleted or replaced meanwhile has another birth time.
+            // A file that was deleted or replaced meanwhile needs all entries (D6).
             may_append_ = write(act::append, record_name, added) == born_;
             if (!may_append_) write_whole(record_.bytes());
         });
@@ -67,19 +73,51 @@ private:
     static constexpr const char* record_name = "document";
     static constexpr const char* torn_name = "document-torn";
 
+    void open(std::uint32_t hash_key, const storage::stored_record& stored) {
+        if (!stored.readable) throw storage::store_failure("the stored document cannot be read");
+        if (storage::is_encoded(stored))
+            throw storage::store_failure("the stored document is encrypted or compressed, and this "
+                                         "program has no codec (extras::encoded_backend)");
+        if (stored.is_damaged) throw document_record::damage("in its encoding");
+        record_ = document_record(hash_key, stored.bytes);
+        const bytes_view torn = bytes_view(stored.bytes).subspan(record_.bytes().size());
+        unsaved_torn_.assign(torn.begin(), torn.end());
+        unsaved_torn_.insert(unsaved_torn_.end(), stored.undecoded.begin(), stored.undecoded.end());
+        torn_size_ = unsaved_torn_.size();
+    }
+    /// The record with all that its backend could not decode.
+    static std::vector<std::byte> whole_of(const storage::stored_record& stored) {
+        if (stored.is_damaged) return stored.undecoded;
+        std::vector<std::byte> all = stored.bytes;
+        all.insert(all.end(), stored.undecoded.begin(), stored.undecoded.end());
+        return all;
+    }
+
     void write_whole(bytes_view bytes) {
         may_append_ = false;
-        if (!unsaved_torn_.empty()) write(act::append, torn_name, unsaved_torn_); // D13
-        unsaved_torn_ = {};
-        born_ = write(act::replace, record_name, bytes);
+        if (!unsaved_torn_.empty()) save_torn(); // D13
+        born_ = write(act::replace, record_name, bytes).value_or(0);
         may_append_ = true;
     }
-    /// Returns the birth of the record.
-    std::uint64_t write(act what, const char* name, bytes_view bytes) {
+    void save_torn() {
+        if (damaged_torn_) write(act::replace, torn_name, *damaged_torn_);
+        damaged_torn_.reset();
+        if (!write(act::append, torn_name, unsaved_torn_)) // a user has deleted it meanwhile
+            write(act::replace, torn_name, unsaved_torn_);
+        unsaved_torn_ = std::vector<std::byte>();
+    }
+    /// Returns the birth of the record. Nothing if an append has found that something else has
+    /// changed it.
+    std::optional<std::uint64_t> write(act what, const char* name, bytes_view bytes) {
+        const storage::store_result result = perform(what, name, bytes);
+        if (what == act::append && result.was_changed) return std::nullopt;
+        if (!result.ok()) throw storage::store_failure(result.error);
+        return result.born;
+    }
+    storage::store_result perform(act what, const char* name, bytes_view bytes) {
         const storage::store_request request{1, what, name, {bytes.begin(), bytes.end()}};
-        storage::store_result result;
         try {
-            result = backend_.perform({&request, 1}).at(0);
+            return backend_.perform({&request, 1}).at(0);
         } catch (const storage::store_fenced&) {
             fenced_ = std::current_exception();
             throw;
@@ -88,13 +126,13 @@ private:
         } catch (const std::exception& other) {
             throw storage::store_failure(other.what());
         }
-        if (!result.ok()) throw storage::store_failure(result.error);
-        return result.born;
     }
 
     storage::any_backend backend_;
     document_record record_;
     std::vector<std::byte> unsaved_torn_;
+    /// The record of torn bytes, if its backend finds that torn or damaged too, and takes no append.
+    std::optional<std::vector<std::byte>> damaged_torn_;
     std::size_t torn_size_ = 0;
     std::uint64_t born_ = 0;
     std::exception_ptr fenced_;

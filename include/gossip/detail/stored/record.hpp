@@ -2,9 +2,11 @@
 #pragma once
 
 #include "../../../containers/function_ref.hpp"
+#include "../../../storage/detail/shared/scan_log.hpp"
 #include "../../document_damaged.hpp"
-#include "frames.hpp"
+#include "entry.hpp"
 #include "outbox.hpp"
+#include "salvage.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -15,21 +17,6 @@
 
 // docs/internals/stored-document.md is normative.
 namespace joinery::gossip::detail {
-
-struct document_entry {
-    /// The numbers are stored.
-    enum class kind : std::uint8_t { head, merged, update, sent, refused, partial, token };
-
-    kind what = kind::head;
-    update_range numbers = {}; ///< of a head: the format, and the entries of the snapshot
-    std::uint64_t token = 0;   ///< see id_cache
-    std::span<const std::byte> payload = {};
-
-    /// A token with the server_ids as its payload, which release 0.9 passes over.
-    static document_entry of_servers(std::uint64_t same_token, std::span<const std::byte> ids) {
-        return {.what = kind::token, .token = same_token, .payload = ids};
-    }
-};
 
 /// The record of a stored_document, without I/O: a snapshot, followed by a log.
 ///
@@ -51,22 +38,40 @@ public:
     document_record(std::uint32_t hash_key, bytes_view stored) : hash_key_(hash_key) {
         std::uint64_t count = 0;
         std::uint64_t snapshot_entries = 1;
-        const std::size_t good = document_frames::read(stored, [&](bytes_view body) {
+        const auto scan = storage::detail::scan_log(stored, document_format, [&](bytes_view body) {
             const document_entry entry = parse(body);
             if (count == 0)
                 snapshot_entries = check_head(entry);
             else
                 check_later(entry);
-            const auto body_end =
-                static_cast<std::size_t>(body.data() + body.size() - stored.data());
-            const std::size_t frame_end = body_end + document_frames::link_size;
+            const std::size_t frame_end = storage::detail::end_of_frame(stored, body);
             apply(entry, frame_end);
             if (++count == snapshot_entries) snapshot_size_ = frame_end;
         });
-        if (count < snapshot_entries || document_frames::is_damaged(stored, good))
-            throw document_damaged("the stored document is damaged at byte " +
-                                   std::to_string(good));
-        bytes_.assign(stored.data(), stored.data() + good);
+        if (count < snapshot_entries || scan.end == storage::detail::log_end::damaged)
+            throw damage("at byte " + std::to_string(scan.good_bytes));
+        bytes_.assign(stored.data(), stored.data() + scan.good_bytes);
+    }
+
+    static document_damaged damage(const std::string& where) {
+        return document_damaged("the stored document is damaged " + where +
+                                "; stored_document::salvage opens what is still readable");
+    }
+    /// Adds what is readable of a damaged record, and returns the size of the rest. Throws
+    /// store_failure as the constructor does. Precondition: this record is empty.
+    std::size_t salvage(bytes_view stored, document_salvage::value_test is_value) {
+        return document_salvage(stored, is_value).for_each([&](bytes_view body) {
+            document_entry entry = parse(body);
+            if (entry.what == kind::head) {
+                check_head(entry);
+                return;
+            }
+            // Two records that were spliced together can repeat a number.
+            if (entry.what == kind::update && !ascends(entry.numbers))
+                entry = {.what = kind::merged, .payload = entry.payload};
+            entry.token = 0; // the id may have used dots that are lost (D5)
+            add(entry);
+        });
     }
 
     bytes_view bytes() const { return bytes_; }
@@ -83,10 +88,8 @@ public:
 
     /// Calls f(entry) for each entry that holds a state or a delta.
     void for_each_value(containers::function_ref<void(const document_entry&)> f) const {
-        document_frames::read(bytes_, [&](bytes_view body) {
-            const document_entry entry = parse(body);
-            const bool is_value = entry.what == kind::merged || entry.what == kind::update;
-            if (is_value && !entry.payload.empty()) f(entry);
+        storage::detail::scan_log(bytes_, document_format, [&](bytes_view body) {
+            if (const document_entry entry = parse(body); entry.has_value()) f(entry);
         });
     }
 
@@ -94,7 +97,7 @@ public:
     void append(const document_entry& entry, containers::function_ref<void(bytes_view)> store) {
         outbox_.reserve_one();
         const std::size_t size_before = bytes_.size();
-        encode(entry);
+        entry.append_to(bytes_);
         try {
             store(bytes().subspan(size_before));
         } catch (...) {
@@ -141,13 +144,12 @@ public:
 private:
     static constexpr std::uint64_t format = 1;
     static constexpr std::uint64_t max_number = UINT64_MAX / 2;
-    static constexpr std::uint8_t frame_kind = 1; ///< begins each body
 
     document_record() = default;
 
     void apply(const document_entry& entry, std::size_t frame_end) {
         const std::size_t payload_offset =
-            frame_end - document_frames::link_size - entry.payload.size();
+            frame_end - storage::detail::link_size - entry.payload.size();
         switch (entry.what) {
             case kind::update:
                 outbox_.add({entry.numbers, payload_offset, entry.payload.size()});
@@ -178,16 +180,6 @@ private:
         key.fixed32(hash_key_);
         add({kind::head, {format, entries}, token, key.bytes()});
     }
-    void encode(const document_entry& entry) {
-        wire::writer body;
-        body.u8(frame_kind);
-        body.u8(static_cast<std::uint8_t>(entry.what));
-        body.varint(entry.numbers.first);
-        body.varint(entry.numbers.last);
-        body.varint(entry.token);
-        body.raw(entry.payload);
-        document_frames::append(bytes_, body.bytes());
-    }
 
     // Reading
 
@@ -196,16 +188,9 @@ private:
             throw storage::store_failure("the stored document has the format of a later release");
     }
     static document_entry parse(bytes_view body) {
-        wire::reader r(body, limits_of_own_bytes({}));
-        require_known(r.u8() == frame_kind);
-        document_entry entry;
-        entry.what = static_cast<kind>(r.u8());
-        entry.numbers.first = r.varint();
-        entry.numbers.last = r.varint();
-        entry.token = r.varint();
-        require_known(r.ok() && entry.what <= kind::token);
-        entry.payload = body.subspan(r.offset());
-        return entry;
+        const auto entry = document_entry::parse(body);
+        require_known(entry.has_value());
+        return *entry;
     }
     /// Returns the number of entries in the snapshot.
     std::uint64_t check_head(const document_entry& head) const {
@@ -216,9 +201,12 @@ private:
         return head.numbers.last;
     }
     void check_later(const document_entry& entry) const {
-        const auto [first, last] = entry.numbers;
-        const bool ascends = first <= last && last > last_number_ && last < max_number;
-        require_known(entry.what != kind::head && (entry.what != kind::update || ascends));
+        require_known(entry.what != kind::head &&
+                      (entry.what != kind::update || ascends(entry.numbers)));
+    }
+    bool ascends(update_range numbers) const {
+        const auto [first, last] = numbers;
+        return first <= last && last > last_number_ && last < max_number;
     }
 
     std::uint32_t hash_key_ = 0;
