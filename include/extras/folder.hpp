@@ -105,7 +105,8 @@ public:
         const auto held = shared_->thread.lock();
         return shared_->waiting.empty() && !shared_->is_busy;
     }
-    /// Why no write can succeed any more, once the backend has thrown storage::store_fenced.
+    /// Why no write can succeed any more, once the backend has thrown storage::store_fenced, or
+    /// has found that something else has changed or deleted a log.
     std::string fenced() const {
         const auto held = shared_->thread.lock();
         return shared_->fenced;

@@ -38,13 +38,14 @@ class record_files : public posix_files {
 public:
     int append(const std::filesystem::path& path) {
         return checked(
-            ::open(path.c_str(), O_WRONLY | O_APPEND | O_NONBLOCK | O_NOFOLLOW | O_CLOEXEC));
+            ::open(path.c_str(), O_RDWR | O_APPEND | O_NONBLOCK | O_NOFOLLOW | O_CLOEXEC));
     }
     int truncate(int handle, std::uint64_t size) {
         return checked(::ftruncate(handle, static_cast<::off_t>(size)));
     }
     std::uint64_t born(int handle) {
-#ifdef STATX_BTIME
+// Android defines STATX_BTIME at each API level, but has statx() only from 30.
+#if defined(STATX_BTIME) && !(defined(__ANDROID__) && __ANDROID_API__ < 30)
         struct statx found{};
         if (::statx(handle, "", AT_EMPTY_PATH, STATX_BTIME, &found) != 0) return 0;
         if ((found.stx_mask & STATX_BTIME) == 0 || found.stx_btime.tv_sec < 0) return 0;

@@ -14,6 +14,7 @@
 #include <algorithm>
 #include <fcntl.h>
 #include <filesystem>
+#include <fstream>
 #include <memory>
 #include <span>
 #include <string>
@@ -265,15 +266,39 @@ TEST_CASE_FIXTURE(open_log, "A failed append to an open file is cut off, and clo
 }
 
 TEST_CASE_FIXTURE(open_log, "An append goes to the file that has the record's name now") {
-    SUBCASE("replaced by the backend") { CHECK(write(0, kind::replace)); }
-    SUBCASE("deleted") { std::filesystem::remove(log); }
-    SUBCASE("truncated") { std::filesystem::resize_file(log, 0); }
-    SUBCASE("replaced") {
-        CHECK(write(0, kind::replace, "other"));
+    SUBCASE("replaced by the backend") { CHECK(write(2, kind::replace)); }
+    SUBCASE("replaced by a copy") {
+        std::filesystem::copy_file(log, folder / "other");
         std::filesystem::rename(folder / "other", log);
     }
-    CHECK(write(100));
+    CHECK(write(98));
     CHECK(std::filesystem::file_size(log) == 100);
+}
+
+TEST_CASE_FIXTURE(open_log, "Nothing is appended to a file that something else has changed") {
+    SUBCASE("deleted") { std::filesystem::remove(log); }
+    SUBCASE("truncated") { std::filesystem::resize_file(log, 0); }
+    SUBCASE("extended") { std::filesystem::resize_file(log, 3); }
+    SUBCASE("overwritten at the same size") { std::ofstream(log) << "ab"; }
+    SUBCASE("replaced at the same size") {
+        std::ofstream(folder / "other") << "ab";
+        std::filesystem::rename(folder / "other", log);
+    }
+    SUBCASE("changed since read_all") {
+        const auto elsewhere = place.path() / "elsewhere";
+        backend = decltype(backend)(elsewhere, 100, files);
+        backend = decltype(backend)(folder, 100, files);
+        backend.read_all();
+        std::ofstream(log) << "ab";
+    }
+    const storage::store_request append{1, kind::append, "log", {std::byte{1}}};
+    for (int tries = 0; tries < 2; ++tries) {
+        const storage::store_result result = backend.perform({&append, 1}).at(0);
+        CHECK(result.was_changed);
+        CHECK(result.error == "something else has changed or deleted " + log.string());
+    }
+    CHECK(files.seen->writes == 0);
+    CHECK((write(5, kind::replace) && write(1)));
 }
 
 TEST_CASE_FIXTURE(open_log, "An append fails if a restart would not find the open file") {

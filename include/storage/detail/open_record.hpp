@@ -2,12 +2,15 @@
 #pragma once
 
 #include "../record_files.hpp"
+#include "record_end.hpp"
 #include "shared/open_file.hpp"
 
 #include <concepts>
 #include <cstdint>
 #include <filesystem>
+#include <span>
 #include <sys/stat.h>
+#include <unistd.h>
 #include <utility>
 
 namespace joinery::storage::detail {
@@ -38,6 +41,16 @@ public:
         size = static_cast<std::uint64_t>(now.st_size);
         return now.st_dev == status_.st_dev && now.st_ino == status_.st_ino &&
                now.st_mode == status_.st_mode;
+    }
+
+    /// Whether the file has those last bytes at that place. True where it cannot be read.
+    /// Precondition: it is long enough.
+    bool has_last_bytes(const record_end& end) const {
+        if (!has_status_) return true;
+        record_end found{end.size};
+        const std::span<std::byte> to = std::span(found.last).last(end.count());
+        const auto offset = static_cast<::off_t>(end.size - to.size());
+        return ::pread(handle, to.data(), to.size(), offset) < 0 || found == end;
     }
 
     std::filesystem::path path;

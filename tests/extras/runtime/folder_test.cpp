@@ -115,6 +115,15 @@ TEST_CASE("What was stored is there at the next start, with the birth of its fil
     CHECK_THROWS_AS(again.push(write(1, kind::append, "../log")), std::invalid_argument);
 }
 
+TEST_CASE("A folder whose log is deleted under it acknowledges nothing more, and is fenced") {
+    const scratch place;
+    extras::folder folder(place.path());
+    REQUIRE(perform(folder, write(1, kind::append, "log", "first")).ok());
+    std::filesystem::remove(place.path() / "log");
+    CHECK_FALSE(perform(folder, write(2, kind::append, "log", "second")).ok());
+    CHECK(folder.fenced().starts_with("something else has changed or deleted"));
+}
+
 TEST_CASE("A copy of a record is born later than the record") {
     const scratch place;
     std::uint64_t born = 0;

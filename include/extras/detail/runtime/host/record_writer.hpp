@@ -41,7 +41,7 @@ public:
         : backend_(std::move(its)), births_(births) {}
 
     const storage::any_backend& backend() const { return backend_; }
-    /// The backend's error message if it is fenced.
+    /// The backend's error message if it is fenced, or if a record has changed under it.
     const std::string& fenced() const { return fenced_; }
 
     /// The records, sorted by name. Throws store_failure for encoded records, which the component
@@ -51,9 +51,7 @@ public:
         std::ranges::sort(all, {}, &storage::stored_record::name);
         for (auto& each : all) {
             if (each.born == 0 && births_ == unknown_birth::doubted) each.born = born_earlier;
-            if (std::string_view(reinterpret_cast<const char*>(each.bytes.data()),
-                                 each.bytes.size())
-                    .starts_with(storage::encoded_marker))
+            if (storage::is_encoded(each))
                 throw storage::store_failure("the record " + each.name +
                                              " is encrypted or compressed, and this program has no "
                                              "codec (extras::encode_with)");
@@ -137,6 +135,8 @@ private:
         std::uint64_t born = done.born;
         if (!done.ok()) {
             blocked_[write.name] = first_ + from.front() + 1;
+            // The component would only repeat the append. Its next start deals with the loss.
+            if (done.was_changed) fenced_ = done.error;
         } else {
             blocked_.erase(write.name);
             if (born == 0 && births_ == unknown_birth::doubted && write.what != kind::erase)
