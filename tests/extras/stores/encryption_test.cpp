@@ -590,6 +590,40 @@ TEST_CASE("a start moves records to the first key, also if it is interrupted") {
     CHECK(is_refused(its, ring.how));
 }
 
+TEST_CASE("a salvage returns the frames that open, and no byte of the others") {
+    const keyed ring;
+    disk its;
+    opened writer(its, ring.how);
+    writer.write(kind::append, "log", "first ");
+    writer.write(kind::append, "log", "second ");
+    const std::size_t in_second = its.records["log"].size() - 20;
+    writer.write(kind::append, "log", "third");
+    const auto salvaged = [&] {
+        return extras::encoded_backend(on_disk{&its}, ring.how).salvage_all().at(0);
+    };
+    const auto text_of = [](const storage::stored_record& record) {
+        std::string text(text_view(record.bytes));
+        std::erase(text, '\0');
+        return text;
+    };
+    CHECK_FALSE(salvaged().is_damaged);
+
+    its.records["log"].replace(in_second - 6, 6, "forged");
+    CHECK(salvaged().is_damaged);
+    CHECK(text_of(salvaged()) == "first third");
+    CHECK(text_view(salvaged().undecoded) == its.records["log"]);
+    its.records["log"].replace(0, 24, 24, '\0');
+    CHECK(text_of(salvaged()) == "third");
+
+    ring.set(new_key);
+    CHECK_THROWS_AS(salvaged(), store_failure);
+    its.records["log"] = "plain, which these keys do not allow";
+    CHECK_THROWS_AS(salvaged(), store_failure);
+    its.records["log"] = "";
+    CHECK(salvaged().is_damaged);
+    CHECK(its.writes == 3);
+}
+
 TEST_CASE("nothing is appended to a record whose end is unknown") {
     const keyed ring;
     disk its{{{"unreadable", "?"}}, {}};
