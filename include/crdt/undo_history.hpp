@@ -24,11 +24,14 @@ namespace joinery::crdt {
 /// Fields that are not causal, such as a g_counter or an lww_map, are not undone. A history serves
 /// one whole state and one replica id, and must outlive the functions that it returns.
 ///
-/// State      for each step the dots that it minted, and a copy of what it cancelled.
-/// Invariant  an undo leaves later writes of others alone. The history clears itself if the state
-///            was rolled back behind it, or if the id has changed.
+/// State      for each step the dots that it minted, and a copy of what it cancelled. Once an undo
+///            has restored text, also a copy of the state's anchors.
+/// Invariant  an undo leaves later writes of others alone, and what they have built on. Anchors in
+///            the state keep their elements. The history clears itself if the state was rolled back
+///            behind it, or if the id has changed.
 /// Cost       recording O(log n) for each dot of the entries that change; an undo the same, and
-///            O(steps).
+///            O(steps). One that restores text also reads the anchors that are new in causal
+///            fields, and all those in other fields.
 template <class State>
 class undo_history {
     static_assert(detail::has_causal_field<State>,
@@ -66,8 +69,8 @@ public:
     }
 
     /// The function of an update that reverts the last step. It skips a step of which nothing is
-    /// left, and one that added a node below which other nodes now stand. Its delta is bottom if no
-    /// step remains.
+    /// left. It also skips one that added a node or a row which another user has since moved or
+    /// written into, or below which other nodes now stand. Its delta is bottom if no step remains.
     [[nodiscard]] auto undo() {
         return detail::in_place{[this](State& state, replica_id self) {
             State delta{};
@@ -77,7 +80,8 @@ public:
         }};
     }
     /// The function of an update that reverts the last undo. It skips none, so n undos and n redos
-    /// end where they began.
+    /// end where they began. But it changes nothing if it would erase a node or a row that another
+    /// user has built on since that undo.
     [[nodiscard]] auto redo() {
         return detail::in_place{[this](State& state, replica_id self) {
             State delta{};
@@ -94,6 +98,7 @@ public:
     void clear() noexcept {
         undo_steps_.clear();
         redo_steps_.clear();
+        anchors_.clear();
         is_step_open_ = false;
     }
 
@@ -158,19 +163,33 @@ private:
         } catch (...) {
             clear_on_failure([&] {
                 recorded.drop_survivors();
-                add(recorded);
+                add(state, recorded);
             });
             throw;
         }
-        clear_on_failure([&] { add(recorded); });
+        clear_on_failure([&] { add(state, recorded); });
     }
-    void add(recorder& recorded) {
+    void add(const State& state, recorder& recorded) {
         if (!recorded.is_complete()) return clear();
         if (!recorded.has_changed() || max_steps_ == 0) return;
         redo_steps_.clear();
         if (!std::exchange(is_step_open_, true) || undo_steps_.empty()) undo_steps_.emplace_back();
+        undo_steps_.back().note_insertions(state, recorded);
         undo_steps_.back().add(recorded);
+        keep_anchors(recorded);
         if (undo_steps_.size() > max_steps_) undo_steps_.pop_front();
+    }
+
+    /// The anchors that an update has cancelled may return later than their text.
+    void keep_anchors(recorder& recorded) {
+        if (anchors_.is_built()) recorded.add_cancelled_to(anchors_);
+        anchors_.clear_if_stale();
+    }
+    void update_anchors(const State& state) {
+        if (!anchors_.is_built())
+            for (const std::deque<step>* steps : {&undo_steps_, &redo_steps_})
+                for (const step& each : *steps) each.add_cancelled_to(anchors_);
+        anchors_.update(state);
     }
 
     /// Reverts the last step of `from`, and pushes the step that reverts that onto `to`. Returns
@@ -182,35 +201,44 @@ private:
             return false;
         }
         recorder recorded(state, self_);
+        if (from.back().restores_elements()) update_anchors(state);
         typename step::reversals reversals;
         bool has_effect = false;
         try {
-            has_effect = from.back().invert(state, self_, {&from, &to}, reversals, delta);
+            has_effect = from.back().invert(state, self_, {&from, &to}, anchors_, reversals, delta);
         } catch (const no_place_left&) {
             from.pop_back(); // it would block all older steps
             throw;
         }
-        from.pop_back();
+        const bool is_undo = &from == &undo_steps_;
         const bool hides_node = std::any_of(reversals.begin(), reversals.end(),
                                             [](const auto& each) { return each.hides_node; });
-        if (&from == &undo_steps_ && (!has_effect || hides_node)) {
+        if ((is_undo && (!has_effect || hides_node)) ||
+            from.back().is_built_on(state, self_, delta)) {
+            from.pop_back();
             delta = State{};
             return false;
         }
 
         clear_on_failure([&] {
             step::apply(state, delta);
+            step& inverse = to.emplace_back();
+            inverse.take_insertions(from.back());
+            from.pop_back();
             for (std::deque<step>* steps : {&from, &to})
                 for (step& each : *steps) each.inherit(reversals);
             recorded.note(reversals);
-            to.emplace_back().add(recorded);
-            to.back().exclude_pins(reversals);
+            if (is_undo) inverse.note_insertions(state, recorded);
+            inverse.add(recorded);
+            inverse.exclude_pins(reversals);
+            keep_anchors(recorded);
         });
         return has_effect;
     }
 
     std::size_t max_steps_ = 100;
     std::deque<step> undo_steps_, redo_steps_;
+    detail::anchor_index anchors_;
     replica_id self_;
     bool is_step_open_ = false; ///< whether extend() joins the last of undo_steps_
 };

@@ -3,7 +3,11 @@
 // manuals of Yjs, Loro and Figma.
 #include <algorithm>
 #include <cstddef>
+#include <ctime>
+#include <functional>
 #include <iterator>
+#include <limits>
+#include <map>
 #include <optional>
 #include <sstream>
 #include <string>
@@ -11,31 +15,19 @@
 
 #include <doctest/doctest.h>
 
-#include <crdt/mv_register.hpp>
-#include <crdt/or_map.hpp>
-#include <crdt/ordered_tree.hpp>
-#include <crdt/text.hpp>
-#include <crdt/undo_history.hpp>
-#include <wire.hpp>
+#include "../support/undo_page.hpp"
 
 namespace scenes_test {
 
-namespace crdt = joinery::crdt;
-namespace wire = joinery::wire;
+using namespace undo_page;
 
 namespace {
 
-using outline = crdt::ordered_tree<std::string>;
 using words = std::vector<std::string>;
 
-struct page {
-    BOOST_HANA_DEFINE_STRUCT(page, (crdt::text, note), (outline, tree),
-                             (crdt::or_map<std::string, crdt::mv_register<std::string>>, keys));
-    bool operator==(const page&) const = default;
-};
-
 /// Each action of A or B is one step of undo. `=` syncs, `!` syncs and clears both histories, and
-/// `?` shows A's page; the end syncs and shows. `-` is the top of the tree.
+/// `?` shows A's page; the end syncs and shows. `-` is the top of the tree. An action
+/// of `A+` joins the last step, and one of `A*` is not recorded.
 struct scene {
     std::string name, script, shown;
 };
@@ -125,7 +117,115 @@ const std::vector<scene> scenes = {
      "B insert P - 0 ; B insert a P 0 ! A erase a ; B erase a ; A undo ; B undo", "P(a)"},
 };
 
-std::string drawn(const outline& tree, const outline::parent_type& parent = {}) {
+/// `add` inserts a node with its card, and `drop` erases both. `pin` and `unpin` insert and erase a
+/// node in a tree of a map. A card is shown with its title, as `c:milk`.
+const std::vector<scene> scenes_of_cards = {
+    {"written into", "A add c milk = B write c 4 _today = A undo", "c c:milk_today"},
+    {"moved", "B insert P - 0 ! A add c milk = B move c P 0 = A undo", "P(c) c:milk"},
+    {"moved on",
+     "B insert P - 0 ; B insert Q - 1 ! A add c milk = B write c 4 s = A move c P 0 = B move c Q 0 "
+     "= A undo",
+     "P Q(c) c:milks"},
+    {"the step before is undone instead", "A type 0 abc ; A add c milk = B write c 4 s = A undo",
+     "c c:milks"},
+    {"a row alone", "A write c 0 milk = B mark c 0 2 = A undo", "c:[mi]lk"},
+    {"a node whose row the other has made", "A insert c - 0 = B write c 0 milk = A undo",
+     "c c:milk"},
+    {"a node and then its row", "A insert c - 0 ; A write c 0 milk = B write c 4 s = A undo",
+     "c c:milks"},
+    {"a row and then its node", "A write c 0 milk ; A insert c - 0 = B write c 4 s = A undo",
+     "c c:milks"},
+    {"amid the step", "A write c 0 milk = B write c 4 s = A+ insert c - 0 ; A undo", "c c:milks"},
+    {"own typing still goes", "A add c milk ; A write c 0 buy_ = B write c 8 s = A undo ; A undo",
+     "c c:milks"},
+    {"a node's id in another map", "A add c milk = B set c soon = A undo", "c c=soon c:milk"},
+    {"a row's id in another map", "A write c 0 milk = B set c soon = A undo", "c=soon c:milk"},
+    {"a step of two cards stays whole", "A add c milk ; A+ add d tea = B write d 3 s = A undo",
+     "c d c:milk d:teas"},
+    {"a node in a tree of a map", "A pin 1 c = B write c 0 milk = A undo", "1:c c:milk"},
+    {"moved in a tree of a map", "A pin 1 c = B pin 1 c = A undo", "1:c"},
+    {"a key in a list", "A push 7 ; A+ put 7 1 = B put 7 2 = A undo", "#7 7=2"},
+    {"their text, erased and restored",
+     "A add c milk = B write c 4 s = A cut c 0 5 ; A undo ; A undo", "c c:milks"},
+    {"their text in a restored card",
+     "A add c milk = B write c 4 s = A drop c ; A undo ; A redo ; A undo ; A undo", "c c:milks"},
+    {"their move, overwritten and restored",
+     "B insert P - 0 ! A insert c - 1 = B move c P 0 = A move c - 0 ; A undo ; A undo", "P(c)"},
+    {"their text came too late for the first undo",
+     "A add c milk = B write c 4 s ; A undo = A redo ? A undo", "c c:milks / c c:milks"},
+    {"a redo would erase their text", "B add c milk ! A drop c ; A undo = B write c 4 s = A redo",
+     "c c:milks"},
+    {"a redo would hide their child",
+     "B insert P - 0 ! A erase P ; A undo = B insert x P 0 = A redo", "P(x)"},
+    {"a redo would erase what they moved",
+     "B insert P - 0 ; B insert c - 1 ! A erase c ; A undo = B move c P 0 = A redo", "P(c)"},
+    {"the redo after a dropped one",
+     "B add c milk ! A drop c ; A set k 1 ; A undo ; A undo = B write c 4 s = A redo ? A redo",
+     "c c:milks / c k=1 c:milks"},
+
+    {"own edits, undone",
+     "B insert P - 0 ! A add c milk ; A write c 4 s ; A move c P 0 ; A cut c 0 2 ; A drop c ; A "
+     "undo ; A undo ; A undo ; A undo ; A undo",
+     "P"},
+    {"own edits, not recorded", "A add c milk ; A* write c 4 s ; A* move c - 0 ; A undo", ""},
+    {"their text, undone", "A add c milk = B write c 4 s ; B undo = A undo", ""},
+    {"another card", "B add d tea ! A add c milk = B write d 3 s = A undo", "d d:teas"},
+    {"their text came before", "B write c 0 milk ! A insert c - 0 ; A undo ? A redo ; A undo",
+     "c:milk / c:milk"},
+    {"a redo erases what its undo showed",
+     "B add c milk ! A drop c ; B write c 4 s = A undo ? A redo", "c c:milks / "},
+    {"both have made the row", "A write c 0 a ; B write c 0 b = A undo", "c:b"},
+    {"a second place of a card", "B add c milk ! A pin 1 c = B write c 4 s = A undo", "c c:milks"},
+    {"a card that changes trees",
+     "B pin 1 c ! A unpin 1 c ; A+ pin 2 c = B write c 0 milk = A undo", "1:c c:milk"},
+    {"the first words of their node", "B insert c - 0 ! A write c 0 milk = B set c soon = A undo",
+     "c c=soon"},
+    {"a plain number in a list", "A push 7 = B put 7 2 = A undo", "7=2"},
+};
+
+/// A mark is shown as brackets in its title, and the note's bookmark as `^`.
+const std::vector<scene> scenes_of_anchors = {
+    {"erased text", "A write c 0 one_two_six ; A mark c 4 3 ; A cut c 2 4 ; A undo",
+     "c:one_[two]_six"},
+    {"erased card", "A add c one_two_six ; A mark c 4 3 ; A drop c ; A undo", "c c:one_[two]_six"},
+    {"one letter", "A write c 0 abc ; A mark c 1 1 ; A cut c 0 3 ; A undo ? A redo ; A undo",
+     "c:a[b]c / c:a[b]c"},
+    {"two undos and two redos",
+     "A add c x ; A write c 0 one_two_si ; A mark c 4 3 ; A undo ; A undo ; A redo ; A redo",
+     "c c:one_[two]_six"},
+    {"the mark returns after its text",
+     "A write c 0 abcde ; A mark c 1 2 ; A unmark c ; A cut c 0 5 ; A undo ; A undo", "c:a[bc]de"},
+    {"the same after an earlier undo",
+     "A write c 0 abcde ; A cut c 4 1 ; A undo ; A mark c 1 2 ; A unmark c ; A cut c 0 5 ; A undo "
+     "; A undo",
+     "c:a[bc]de"},
+    {"their mark came meanwhile", "A write c 0 one_two_six ! A cut c 0 11 ; B mark c 4 3 = A undo",
+     "c:one_[two]_six"},
+    {"a mark on restored text",
+     "A write c 0 abcde ; A mark c 0 1 ; A cut c 0 5 ; A undo ; A mark c 2 2 ; A cut c 0 5 ; A "
+     "undo",
+     "c:[a]b[cd]e"},
+    {"each user erases and restores",
+     "A write c 0 abcde ; A mark c 1 3 ; A cut c 0 5 ; A undo = B cut c 0 5 ; B undo", "c:a[bcd]e"},
+    {"what follows the mark returns again",
+     "A write c 0 abcde ; A mark c 1 2 ; A cut c 0 5 ; A undo ; A cut c 3 2 ; A undo", "c:a[bc]de"},
+    {"typing behind a restored mark",
+     "A write c 0 abc ; A mark c 1 2 ; A cut c 0 3 ; A undo ; A write c 3 d", "c:a[bc]d"},
+    {"a field that is not causal", "A type 0 abcd ; A bookmark 2 ; A delete 0 4 ; A undo", "ab^cd"},
+};
+
+std::string drawn(const card& row) {
+    std::string title = row.title.value();
+    std::multimap<std::size_t, char, std::greater<>> brackets;
+    for (const mark& each : row.marks) {
+        brackets.emplace(row.title.offset(each.from), '[');
+        brackets.emplace(row.title.offset(each.to), ']');
+    }
+    for (const auto& [at, bracket] : brackets) title.insert(at, 1, bracket);
+    return title;
+}
+
+std::string drawn(const outline_nodes& tree, const outline::parent_type& parent = {}) {
     std::string all;
     for (const std::string& node : tree.children(parent)) {
         all += (all.empty() ? "" : " ") + node;
@@ -135,39 +235,101 @@ std::string drawn(const outline& tree, const outline::parent_type& parent = {}) 
 }
 
 struct user {
-    crdt::replica_id id;
+    replica_id id;
     page state = {};
-    crdt::undo_history<page> history = {};
+    history steps = {};
     std::optional<crdt::anchor> cursor = {};
 
-    void act(const std::string& verb, const words& with) {
-        const auto number = [&](std::size_t i) { return std::stoul(with.at(i)); };
-        const auto step = [&](auto field, auto change) {
-            history.record(field, [&](auto& value, auto) { return change(value); })(state, id);
+    /// `how` is what follows the user's name.
+    void act(const std::string& how, const std::string& verb, const words& with) {
+        const auto edit = [&](page&, replica_id) {
+            page delta;
+            const bool is_known = edit_note(verb, with, delta) || edit_trees(verb, with, delta) ||
+                                  edit_cards(verb, with, delta) || edit_maps(verb, with, delta);
+            REQUIRE_MESSAGE(is_known, "unknown verb ", verb);
+            return delta;
         };
-        const auto assign = [&](auto& value, auto self) { return value.assign(self, with.at(1)); };
-        if (verb == "type")
-            step(&page::note, [&](auto& note) { return note.insert(id, number(0), with.at(1)); });
-        else if (verb == "delete")
-            step(&page::note, [&](auto& note) { return note.erase(id, number(0), number(1)); });
-        else if (verb == "set")
-            step(&page::keys, [&](auto& keys) { return keys.update(id, with.at(0), assign); });
-        else if (verb == "unset")
-            step(&page::keys, [&](auto& keys) { return keys.erase(id, with.at(0)); });
-        else if (verb == "insert")
-            step(&page::tree, [&](auto& tree) { return tree.insert(id, with.at(0), gap(with)); });
-        else if (verb == "move")
-            step(&page::tree, [&](auto& tree) { return tree.move(id, with.at(0), gap(with)); });
-        else if (verb == "erase")
-            step(&page::tree, [&](auto& tree) { return tree.erase(id, with.at(0)); });
-        else if (verb == "undo")
-            history.undo()(state, id);
+        if (verb == "undo")
+            steps.undo()(state, id);
         else if (verb == "redo")
-            history.redo()(state, id);
+            steps.redo()(state, id);
         else if (verb == "cursor")
-            cursor = state.note.anchor(number(0));
+            cursor = state.note.anchor(std::stoul(with.at(0)));
+        else if (how == "*")
+            edit(state, id);
         else
-            FAIL("unknown verb ", verb);
+            (how == "+" ? steps.extend(edit) : steps.record(edit))(state, id);
+    }
+    bool edit_note(const std::string& verb, const words& with, page& delta) {
+        const auto number = [&](std::size_t i) { return std::stoul(with.at(i)); };
+        if (verb == "type")
+            delta.note = state.note.insert(id, number(0), with.at(1));
+        else if (verb == "delete")
+            delta.note = state.note.erase(id, number(0), number(1));
+        else if (verb == "bookmark")
+            delta.bookmark = state.bookmark.assign(id, 1, state.note.anchor(number(0)));
+        else
+            return false;
+        return true;
+    }
+    bool edit_trees(const std::string& verb, const words& with, page& delta) {
+        const auto pin = [&](outline& tree, replica_id) {
+            return verb == "pin" ? tree.insert(id, with.at(1), tree.gap({}))
+                                 : tree.erase(id, with.at(1));
+        };
+        if (verb == "insert")
+            delta.tree = state.tree.insert(id, with.at(0), gap(with));
+        else if (verb == "move")
+            delta.tree = state.tree.move(id, with.at(0), gap(with));
+        else if (verb == "erase")
+            delta.tree = state.tree.erase(id, with.at(0));
+        else if (verb == "pin" || verb == "unpin")
+            delta.boards = state.boards.update(id, std::stoi(with.at(0)), pin);
+        else
+            return false;
+        return true;
+    }
+    bool edit_cards(const std::string& verb, const words& with, page& delta) {
+        const std::string& name = with.at(0);
+        const auto number = [&](std::size_t i) { return std::stoul(with.at(i)); };
+        const auto edit_title = [&](crdt::text& title, replica_id) {
+            if (verb == "cut") return title.erase(id, number(1), number(2));
+            return title.insert(id, verb == "add" ? 0 : number(1), with.back());
+        };
+        const card row = state.cards.find(name).value_or(card{});
+        const auto edit_marks = [&](crdt::or_set<mark>& marks, replica_id) {
+            if (verb == "unmark") return marks.clear(id);
+            return marks.add(id, mark_of(row.title, number(1), number(2), false));
+        };
+        if (verb == "add") delta.tree = state.tree.insert(id, name, state.tree.gap({}));
+        if (verb == "drop") delta.tree = state.tree.erase(id, name);
+
+        if (verb == "add" || verb == "write" || verb == "cut")
+            delta.cards = state.cards.update(id, name, &card::title, edit_title);
+        else if (verb == "mark" || verb == "unmark")
+            delta.cards = state.cards.update(id, name, &card::marks, edit_marks);
+        else if (verb == "drop")
+            delta.cards = state.cards.erase(id, name);
+        else
+            return false;
+        return true;
+    }
+    bool edit_maps(const std::string& verb, const words& with, page& delta) {
+        const auto set = [&](auto& value, replica_id) { return value.assign(id, with.at(1)); };
+        const auto put = [&](auto& value, replica_id) {
+            return value.assign(id, std::stoi(with.at(1)));
+        };
+        if (verb == "set")
+            delta.comments = state.comments.update(id, with.at(0), set);
+        else if (verb == "unset")
+            delta.comments = state.comments.erase(id, with.at(0));
+        else if (verb == "put")
+            delta.keys = state.keys.update(id, std::stoi(with.at(0)), put);
+        else if (verb == "push")
+            delta.items = state.items.push_back(id, std::stoi(with.at(0)));
+        else
+            return false;
+        return true;
     }
     /// A script names the node, its parent and its final index. A gap counts the node itself too.
     crdt::tree_gap<std::string> gap(const words& with) const {
@@ -183,9 +345,21 @@ struct user {
         crdt::merge(state, wire::decode<page>(wire::encode(from.state)));
     }
     std::string shown() const {
-        std::string all = state.note.value() + drawn(state.tree);
+        std::string all = state.note.value();
+        if (const crdt::anchor* at = state.bookmark.value())
+            all.insert(state.note.offset(*at), "^");
+        const auto add = [&](const std::string& key, const char* sign, const std::string& value) {
+            all.append(all.empty() ? "" : " ").append(key).append(sign).append(value);
+        };
+        all += drawn(crdt::detail::causal_access::live(state.tree));
+        for (const auto& [key, nodes] : state.boards) add(std::to_string(key), ":", drawn(nodes));
+        for (const int item : state.items) add("", "#", std::to_string(item));
         for (const auto& [key, values] : state.keys)
-            for (const std::string& value : values.value()) all.append(key).append("=" + value);
+            for (const int value : values.value())
+                add(std::to_string(key), "=", std::to_string(value));
+        for (const auto& [key, values] : state.comments)
+            for (const std::string& value : values.value()) add(key, "=", value);
+        for (const auto& [key, row] : state.cards.value()) add(key, ":", drawn(row));
         return all;
     }
 };
@@ -200,28 +374,60 @@ std::string play(const std::string& script) {
             action.push_back(word);
             continue;
         }
-        (action.at(0) == "A" ? a : b).act(action.at(1), {action.begin() + 2, action.end()});
+        (action.at(0).starts_with('A') ? a : b)
+            .act(action.at(0).substr(1), action.at(1), {action.begin() + 2, action.end()});
         action.clear();
         if (word == "?") shown += a.shown() + " / ";
         if (word != "=" && word != "!") continue;
         a.pull(b);
         b.pull(a);
         if (word == "=") continue;
-        a.history.clear();
-        b.history.clear();
+        a.steps.clear();
+        b.steps.clear();
     }
     CHECK((a.state == b.state));
     return shown + a.shown() +
            (b.cursor ? "@" + std::to_string(b.state.note.offset(*b.cursor)) : "");
 }
 
-} // namespace
-
-TEST_CASE("two users who move, erase, type and undo see what each scene says") {
-    for (const scene& each : scenes) {
+void check_scenes(const std::vector<scene>& all) {
+    for (const scene& each : all) {
         INFO(each.name, ": ", each.script);
         CHECK(play(each.script) == each.shown);
     }
+}
+
+} // namespace
+
+TEST_CASE("two users who move, erase, type and undo see what each scene says") {
+    check_scenes(scenes);
+}
+
+TEST_CASE("no undo or redo removes what another user has built on, and all else goes (rule U10)") {
+    check_scenes(scenes_of_cards);
+}
+
+TEST_CASE("the anchors of a state keep their letters when an undo restores them (rule U11)") {
+    check_scenes(scenes_of_anchors);
+}
+
+TEST_CASE("an undo of text takes no longer in a state with many anchors (rule U11)") {
+    const auto time_with = [](int marks) {
+        user a{{1}};
+        for (int n = 0; n < marks; ++n) {
+            a.act("*", "write", {std::to_string(n), "0", "ab"});
+            a.act("*", "mark", {std::to_string(n), "0", "1"});
+        }
+        a.act("", "cut", {"0", "0", "2"});
+        std::clock_t least = std::numeric_limits<std::clock_t>::max();
+        for (int attempt = 0; attempt < 10; ++attempt) {
+            const std::clock_t start = std::clock();
+            for (const char* verb : {"undo", "redo", "undo", "redo"}) a.act("", verb, {});
+            least = std::min(least, std::clock() - start);
+        }
+        return std::max<std::clock_t>(least, 1);
+    };
+    CHECK(time_with(2000) / time_with(10) < 5);
 }
 
 } // namespace scenes_test

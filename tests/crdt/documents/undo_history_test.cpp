@@ -280,17 +280,19 @@ TEST_CASE_FIXTURE(editor,
     CHECK(redo() == " 2");
 }
 
-TEST_CASE_FIXTURE(editor, "a redo revives a ring with the same node at the top (rule U5)") {
+TEST_CASE_FIXTURE(editor, "an undo revives a ring with the same node at the top (rule U5)") {
     editor other{{}, {}, bert};
-    run(steps.record(&page::tree, placing(1)));
-    run(steps.extend(&page::tree, placing(2)));
+    placing(1)(state.tree, self);
+    placing(2)(state.tree, self);
     other.pull(*this);
-    run(steps.extend(&page::tree, placing(2, 1)));
-    placing(1, 2)(other.state.tree, bert);
+    placing(2, 1)(state.tree, self);
+    run(steps.record(&page::tree, [](outline& tree, replica_id id) { return tree.erase(id, 1); }));
+    for (int turn = 0; turn < 3; ++turn) placing(1, 2)(other.state.tree, bert);
     pull(other);
-    CHECK(drawn(state) == " 1 2<1");
-    CHECK(undo().empty());
-    CHECK(redo() == " 1 2<1");
+    for (int round = 0; round < 4; ++round) {
+        CHECK(undo() == " 1 2<1");
+        CHECK(redo().empty());
+    }
 }
 
 // Owners of a state.

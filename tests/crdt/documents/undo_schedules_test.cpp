@@ -86,12 +86,16 @@ void check_nothing_hidden(const page& before, const page& after) {
 struct checked_history {
     history steps = history(1000);
     ledger accounts = {};
+    work_of_others others = {};
     replica_id last_id = {};
 
     /// Returns the delta.
     page update(action what, editor& by, page& state, replica_id self) {
         const bool is_new_id = std::exchange(last_id, self) != self;
-        if (is_new_id) accounts = {};
+        if (is_new_id) {
+            accounts = {};
+            others = {};
+        }
 
         page copy = state;
         const facts before = facts_of(state);
@@ -103,7 +107,9 @@ struct checked_history {
             check_moves(copy, state);
         }
         if (what == action::undo) check_nothing_hidden(copy, state);
-        accounts.note(what, self, before, facts_of(state));
+        const facts after = facts_of(state);
+        accounts.note(what, self, before, after);
+        others.note(what, before, after);
         crdt::merge(copy, through_bytes(delta));
         expect(copy == state, "the delta does not have the effect of its update");
         return delta;
@@ -441,7 +447,7 @@ std::uint32_t longest_path(const page& state) {
     };
     measure(state.note.content());
     measure(state.items.content());
-    for (const int key : state.cards.keys())
+    for (const std::string& key : state.cards.keys())
         if (const auto* const title = state.cards.find(key, &card::title)) measure(*title);
     return longest;
 }
@@ -481,7 +487,7 @@ void toggle(rng& random) {
 
 } // namespace
 
-TEST_CASE("three users converge, and no undo harms what others did (rules U2, U3, U6)") {
+TEST_CASE("three users converge, and no undo harms what others did (rules U2, U3, U6, U10)") {
     play_seeds(1800, [](rng& random) {
         team<user> users(random);
         for (int i = 0; i < 70; ++i) {
@@ -513,7 +519,7 @@ TEST_CASE("so do users of stored documents, after failed writes, discards and ne
     CHECK(counts.kept_ids > 0);
 }
 
-TEST_CASE("one user's undos and redos retrace the earlier pages (rules U1, U4, U5, U7)") {
+TEST_CASE("one user's undos and redos retrace the earlier pages (rules U1, U4, U5, U7, U11)") {
     play_seeds(1000, retrace);
 }
 

@@ -25,6 +25,7 @@ struct fact {
     std::string value;
     kind what = kind::value;
     crdt::dot source;
+    std::string name = {}; ///< of its node, card or comment
 
     std::pair<std::string, std::string> content() const { return {entry, value}; }
     friend auto operator<=>(const fact&, const fact&) = default;
@@ -65,6 +66,7 @@ void describe(
 template <class Key, class Rest>
 void describe(const crdt::detail::keyed_view<Key, Rest>& view, fact& into) {
     into.entry += '/' + bytes_of(*view.key);
+    if constexpr (std::is_same_v<Key, std::string>) into.name = *view.key;
     describe(view.below, into);
 }
 
@@ -83,6 +85,12 @@ inline facts facts_of(const page& state) {
     std::apply([&](const auto&... value) { (add_field(value), ...); },
                crdt::detail::causal_fields(state));
     return all;
+}
+
+inline facts without(const facts& all, const facts& some) {
+    facts rest;
+    std::ranges::set_difference(all, some, std::inserter(rest, rest.end()));
+    return rest;
 }
 
 enum class action { record, extend, undo, redo };
@@ -123,11 +131,6 @@ private:
         facts beside;             ///< what its cancellations have left standing
     };
 
-    static facts without(const facts& all, const facts& some) {
-        facts rest;
-        std::ranges::set_difference(all, some, std::inserter(rest, rest.end()));
-        return rest;
-    }
     static facts in_entry(const facts& all, const std::string& entry) {
         facts found;
         auto at = all.lower_bound({entry, {}, fact::kind::value, {}});
@@ -177,6 +180,70 @@ private:
 
     std::map<std::pair<std::string, std::string>, account> accounts_;
     facts restored_; ///< by this user; a counter's amounts return under another id
+};
+
+/// Follows the updates of one user, and throws if an undo or a redo removes a node or a card that
+/// holds work of others which has arrived since the user put it there.
+class work_of_others {
+public:
+    void note(action what, const facts& before, const facts& after) {
+        for (const fact& arrived : without(before, last_)) since_[arrived] = ++time_;
+        const bool is_edit = what == action::record || what == action::extend;
+        const facts cancelled = without(before, after);
+        for (const fact& item : cancelled)
+            if (!is_edit && is_item(item) && !has_entry(after, item.entry))
+                check_removal(item, (what == action::undo ? inserted_ : shown_)[item.entry], after);
+        for (const fact& each : cancelled)
+            if (since_.contains(each)) erased_[each.content()] = since_.at(each);
+        for (const fact& each : without(after, before)) note_minted(what, each);
+        last_ = after;
+    }
+
+private:
+    /// The prefixes of entries, which count the causal values of a page.
+    static bool is_card(const fact& of) { return of.entry.starts_with("10/"); }
+    static bool is_in_card(const fact& of) {
+        return of.entry.starts_with("11/") || of.entry.starts_with("12/");
+    }
+    static bool is_comment(const fact& of) { return of.entry.starts_with("13/"); }
+    static bool is_node(const fact& of) { return of.entry.ends_with(" exists"); }
+    static bool is_item(const fact& of) { return is_node(of) || is_card(of); }
+    static bool has_entry(const facts& all, const std::string& entry) {
+        return std::ranges::contains(all, entry, &fact::entry);
+    }
+
+    void note_minted(action what, const fact& minted) {
+        if (is_item(minted) && what != action::redo) shown_[minted.entry] = time_;
+        if (what == action::record || what == action::extend) {
+            if (is_item(minted)) inserted_[minted.entry] = time_;
+            authored_.insert(minted.content());
+        } else if (!authored_.contains(minted.content()) && erased_.contains(minted.content())) {
+            since_[minted] = erased_.at(minted.content());
+        }
+    }
+    void check_removal(const fact& item, int came, const facts& after) const {
+        const bool is_name_in_use = std::ranges::any_of(after, [&](const fact& each) {
+            return each.name == item.name && (is_node(item) ? is_node(each) : is_item(each));
+        });
+        for (const fact& work : after) {
+            if (work.name != item.name || !since_.contains(work) || since_.at(work) <= came)
+                continue;
+            expect(work.entry + " exists" != item.entry, "it removes a node that was moved since");
+            expect(!is_card(item) || !is_in_card(work), "it removes a card with work of others");
+            expect(is_name_in_use || !(is_in_card(work) || is_comment(work)),
+                   "it leaves work of others without its node or card");
+        }
+    }
+
+    using content = std::pair<std::string, std::string>;
+
+    facts last_;
+    int time_ = 0;
+    std::map<fact, int> since_;           ///< when another user's write has arrived
+    std::map<content, int> erased_;       ///< the same for those that this user has cancelled
+    std::set<content> authored_;          ///< by this user
+    std::map<std::string, int> inserted_; ///< when an edit has last added a node or a card
+    std::map<std::string, int> shown_;    ///< when an edit or an undo has
 };
 
 /// Returns the delta.

@@ -16,6 +16,7 @@
 #include <crdt/dw_flag.hpp>
 #include <crdt/ew_flag.hpp>
 #include <crdt/list.hpp>
+#include <crdt/lww_register.hpp>
 #include <crdt/mv_register.hpp>
 #include <crdt/or_map.hpp>
 #include <crdt/or_set.hpp>
@@ -39,18 +40,27 @@ using crdt::replica_id;
 using outline = crdt::ordered_tree<std::string>;
 using outline_nodes = crdt::ordered_tree_nodes<std::string>;
 using registers = crdt::or_map<int, crdt::mv_register<int>>;
+using strings = crdt::or_map<std::string, crdt::mv_register<std::string>>;
+
+/// A range in the title of its card, or in the note.
+struct mark {
+    BOOST_HANA_DEFINE_STRUCT(mark, (bool, is_in_note), (crdt::anchor, from), (crdt::anchor, to));
+    auto operator<=>(const mark&) const = default;
+};
 
 struct card {
-    BOOST_HANA_DEFINE_STRUCT(card, (crdt::text, title), (crdt::or_set<int>, labels));
+    BOOST_HANA_DEFINE_STRUCT(card, (crdt::text, title), (crdt::or_set<mark>, marks));
     bool operator==(const card&) const = default;
 };
 
+/// Nodes, cards and comments of one name belong together.
 struct page {
     BOOST_HANA_DEFINE_STRUCT(page, (outline, tree), (crdt::or_map<int, outline>, boards),
                              (crdt::text, note), (crdt::list<int>, items), (registers, keys),
                              (crdt::or_set<int>, tags), (crdt::rw_set<int>, members),
                              (crdt::causal_counter, votes), (crdt::ew_flag, is_starred),
-                             (crdt::dw_flag, is_shared), (crdt::row_map<int, card>, cards));
+                             (crdt::dw_flag, is_shared), (crdt::row_map<std::string, card>, cards),
+                             (strings, comments), (crdt::lww_register<crdt::anchor>, bookmark));
     bool operator==(const page&) const = default;
 };
 
@@ -87,6 +97,10 @@ inline std::set<page_node> hidden_nodes(const page& of) {
     return all;
 }
 
+inline mark mark_of(const crdt::text& text, std::size_t at, std::size_t count, bool is_in_note) {
+    return {is_in_note, text.anchor(at), text.anchor(at + count, crdt::after)};
+}
+
 /// All that a user sees, except for some nodes.
 inline std::string drawn(const page& of, const std::set<page_node>& left_out = {}) {
     std::ostringstream out;
@@ -112,9 +126,14 @@ inline std::string drawn(const page& of, const std::set<page_node>& left_out = {
         out << " key " << key;
         draw_numbers(values.value());
     }
-    of.cards.for_each([&](int key, const card& row) {
+    for (const auto& [name, values] : of.comments)
+        for (const std::string& value : values.value()) out << ' ' << name << '=' << value;
+    of.cards.for_each([&](const std::string& key, const card& row) {
         out << " card " << key << '"' << row.title.value() << '"';
-        draw_numbers(row.labels.elements());
+        for (const mark& each : row.marks) {
+            const crdt::text& text = each.is_in_note ? of.note : row.title;
+            out << ' ' << text.offset(each.from) << '-' << text.offset(each.to);
+        }
     });
     out << " votes " << static_cast<std::int64_t>(of.votes.value());
     out << (of.is_starred.value() ? " starred" : "") << (of.is_shared.value() ? " shared" : "");
@@ -133,11 +152,15 @@ public:
           edits_(one_of<std::vector<edit>>(
               {{&editor::on_tree},
                {&editor::on_tree, &editor::on_boards},
+               {&editor::on_tree, &editor::on_cards, &editor::on_comments},
                {&editor::on_note},
+               {&editor::on_note, &editor::on_note, &editor::on_marks},
+               {&editor::on_cards, &editor::on_cards, &editor::on_marks},
                {&editor::on_items, &editor::on_cards},
                {&editor::on_keys, &editor::on_small_types},
                {&editor::on_tree, &editor::on_tree, &editor::on_boards, &editor::on_note,
-                &editor::on_items, &editor::on_cards, &editor::on_keys, &editor::on_small_types}},
+                &editor::on_items, &editor::on_cards, &editor::on_marks, &editor::on_keys,
+                &editor::on_small_types}},
               random)) {}
 
     /// Nodes that it neither moves nor inserts.
@@ -183,14 +206,29 @@ private:
                                           : state.keys.update(self, key, assign);
     }
     void on_cards(page& state, replica_id self, page& delta) {
-        const int key = small_number(2);
+        const std::string key = name_below(2);
         const auto type = [&](crdt::text& title, replica_id) { return change_text(title, self); };
-        const auto label = [&](auto& labels, replica_id) { return change_set(labels, self); };
-        switch (random_.below(8)) {
-            case 0: delta.cards = state.cards.erase(self, key); break;
-            case 1: delta.cards = state.cards.update(self, key, &card::labels, label); break;
-            default: delta.cards = state.cards.update(self, key, &card::title, type);
-        }
+        delta.cards = random_.chance(1, 8) ? state.cards.erase(self, key)
+                                           : state.cards.update(self, key, &card::title, type);
+    }
+    void on_marks(page& state, replica_id self, page& delta) {
+        const std::string key = name_below(2);
+        const card row = state.cards.find(key).value_or(card{});
+        const crdt::text& text = row.title.empty() ? state.note : row.title;
+        if (text.empty()) return;
+        const std::size_t at = index_below(text.size(), random_);
+        const std::size_t count = 1 + index_below(text.size() - at, random_);
+        const auto change = [&](crdt::or_set<mark>& marks, replica_id) {
+            if (!marks.empty() && random_.chance(1, 3))
+                return marks.remove(self, one_of(marks.elements(), random_));
+            return marks.add(self, mark_of(text, at, count, row.title.empty()));
+        };
+        delta.cards = state.cards.update(self, key, &card::marks, change);
+    }
+    void on_comments(page& state, replica_id self, page& delta) {
+        delta.comments = state.comments.update(self, name_below(3), [&](auto& value, replica_id) {
+            return value.assign(self, std::to_string(++serial_));
+        });
     }
     void on_small_types(page& state, replica_id self, page& delta) {
         switch (random_.below(8)) {
@@ -206,7 +244,7 @@ private:
     }
 
     outline change_tree(outline& tree, replica_id self, int key) {
-        const std::string node(1, static_cast<char>('a' + random_.below(node_count_)));
+        const std::string node = name_below(node_count_);
         if (random_.chance(1, 8)) return tree.erase(self, node);
         if (spared.contains({key, node})) return {};
         outline::parent_type parent;
@@ -237,6 +275,9 @@ private:
     }
 
     int small_number(std::uint64_t limit) { return static_cast<int>(random_.below(limit)); }
+    std::string name_below(std::uint64_t limit) {
+        return {static_cast<char>('a' + random_.below(limit))};
+    }
     /// The alphabet, and then letters of two, three and four bytes in turn.
     std::string next_letter() {
         const int count = letters_++;

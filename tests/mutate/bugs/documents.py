@@ -11,6 +11,7 @@ SEQUENCE = "undo/restore_sequence"
 RESTORE_TREE = "undo/restore_tree"
 STEP = "undo/field_step"
 DOTS = "undo/step_dots"
+INSERTIONS = "undo/step_insertions"
 
 BUGS: dict[str, list[Edit]] = {
     "T2_turn_ignores_the_target": instead(TREE, "index().greatest_turn(*to.parent_)", "0"),
@@ -77,6 +78,19 @@ BUGS: dict[str, list[Edit]] = {
         (HISTORY, "recorded.drop_survivors();", "if (BUG) return; @")
     ],
     "U8_history_survives_a_failed_allocation": [(HISTORY, "clear(); throw;", "if (!BUG) @")],
+    "U10_built_on_items_go": unless(INSERTIONS, "has_any_ = true;"),
+    "U10_moves_unseen": unless(INSERTIONS, "is_in_item = has_dots_of_others<I>(undo, id);"),
+    "U10_other_maps_unseen": instead(INSERTIONS, "!stays_in_use<I>(undo, id)", "false"),
+    "U10_restored_work_passes_for_own": instead(INSERTIONS, "adopted_[field].contains(d)", "false"),
+    "U10_older_work_blocks": instead(INSERTIONS, "!earlier_[field].contains(d)", "true"),
+    "U11_not_cut_at_anchors": instead(SEQUENCE, "anchored.behind.place()", "next_run"),
+    "U11_copy_leaves_its_anchor": instead(
+        SEQUENCE, "anchored.at_or_before.place()", "sequence_place{}"
+    ),
+    "U11_anchors_of_steps_unseen": unless(HISTORY, "recorded.add_cancelled_to(anchors_);"),
+    "U11_anchor_misses_the_copy": instead(
+        "sequence/restored_places", "!equal_paths(place.in, wanted.in)", "true"
+    ),
 }
 
 SUBJECT = UnitTests("include/crdt/detail/{}.hpp", BUGS, "tests/crdt/documents/[tu]*_test.cpp")

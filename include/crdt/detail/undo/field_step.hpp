@@ -118,11 +118,12 @@ public:
 
     /// The delta that reverts the step; `others` is what other steps have cancelled in the value.
     C inverse(const C& value, replica_id self, std::vector<const store*> others,
-              reversal& undo) const {
+              const anchor_index& anchors, reversal& undo) const {
         const store& live = causal_access::live(value);
         undo.fresh = heirs(value.context(), self);
         store restored;
-        restore(restore_scope<store>{dots_, value.context(), live, cancelled_, std::move(others)},
+        restore(restore_scope<store>{dots_, value.context(), anchors, live, cancelled_,
+                                     std::move(others)},
                 undo, restored);
         undo.fresh.sort();
 
@@ -150,6 +151,7 @@ public:
     }
 
     const store& cancelled() const { return cancelled_; }
+    const causal_context& minted() const { return dots_.minted; }
 
 private:
     /// Calls f(view) for each entry that an update changed, and in which the step cancelled a dot.

@@ -2,6 +2,8 @@
 #pragma once
 
 #include "../sequence/sequence_causal.hpp"
+#include "anchor_index.hpp"
+#include "item_ids.hpp"
 #include "restore_sequence.hpp"
 #include "restore_tree.hpp"
 #include "step_dots.hpp"
@@ -17,17 +19,11 @@ template <class Store>
 struct restore_scope {
     const step_dots& step;
     const causal_context& seen; ///< of the whole value
+    const anchor_index& anchors;
     const Store& live;
     const Store& cancelled;           ///< by the step
     std::vector<const Store*> others; ///< by other steps; only for sequences
 };
-
-template <class View>
-inline constexpr bool views_tree = false;
-template <class Node>
-inline constexpr bool views_tree<payload_view<placement<Node>>> = true;
-template <class K, class Rest>
-inline constexpr bool views_tree<keyed_view<K, Rest>> = views_tree<Rest>;
 
 template <class Store>
 void restore(const restore_scope<Store>& scope, reversal& undo, Store& into);
@@ -72,7 +68,7 @@ void restore_below(const restore_scope<Store>& scope, const K& key, reversal& un
         return found != nullptr ? *found : nothing;
     };
     restore_scope<value_store> inner{
-        scope.step, scope.seen, below(scope.live), below(scope.cancelled), {}};
+        scope.step, scope.seen, scope.anchors, below(scope.live), below(scope.cancelled), {}};
     for (const Store* other : scope.others)
         if (const value_store* const found = other->below(key)) inner.others.push_back(found);
     value_store restored;
@@ -104,7 +100,7 @@ void restore(const restore_scope<Store>& scope, reversal& undo, Store& into) {
     } else if constexpr (requires { typename Store::items; }) {
         if (scope.cancelled.dot_count() == 0) return;
         scope.live.with_body([&](const auto& body) {
-            sequence_restorer<typename Store::items>(body, undo.fresh, into)
+            sequence_restorer<typename Store::items>(body, scope.anchors, undo.fresh, into)
                 .restore(scope.cancelled, scope.others);
         });
     } else if constexpr (views_tree<typename Store::view> || views_sequence<typename Store::view>) {

@@ -2,7 +2,9 @@
 #pragma once
 
 #include "../../sequence_error.hpp"
+#include "../sequence/restored_places.hpp"
 #include "../sequence/sequence_store.hpp"
+#include "anchor_index.hpp"
 #include "step_dots.hpp"
 
 #include <algorithm>
@@ -21,6 +23,7 @@ namespace joinery::crdt::detail {
 ///            other replicas it is an ordinary bunch.
 /// Invariant  it is cut wherever an obstacle lies inside: a live element, or a run that another
 ///            step may restore. So elements keep their order, in whatever order steps are undone.
+///            An anchored element begins a run, so that its anchors find the copy.
 /// Cost       O(log n) for each run and each other step.
 template <class Items>
 class sequence_restorer {
@@ -28,8 +31,9 @@ class sequence_restorer {
     using piece = typename Items::piece;
 
 public:
-    sequence_restorer(const sequence_body<Items>& live, heirs& fresh, store& into)
-        : live_(live), fresh_(fresh), into_(into) {}
+    sequence_restorer(const sequence_body<Items>& live, const anchor_index& anchors, heirs& fresh,
+                      store& into)
+        : live_(live), anchors_(anchors), fresh_(fresh), into_(into) {}
 
     /// `others` points to what the other steps have erased in this sequence.
     template <class Others>
@@ -57,10 +61,6 @@ public:
     }
 
 private:
-    /// The greatest rank of a restored run: the least that is encoded in one byte. Typing rarely
-    /// gets so low, and such a bunch then counts as restored.
-    static constexpr std::int64_t restored_rank = -64;
-
     /// Searching another step's text once costs less than listing the runs of so many elements.
     static constexpr std::size_t elements_per_search = 16;
 
@@ -74,9 +74,6 @@ private:
         }
     };
 
-    static bool is_restored(const bunch_node* bunch) {
-        return bunch->step.rank <= restored_rank && bunch->above != nullptr;
-    }
     static bool lies_in_restored(const bunch_node* bunch) {
         while (bunch != nullptr && !is_restored(bunch)) bunch = bunch->above;
         return bunch != nullptr;
@@ -88,10 +85,13 @@ private:
 
     void restore_run(run rest, const sequence_place& next_run) {
         while (rest.count != 0) {
-            const sequence_place limit = (std::min)(next_obstacle(rest.first), next_run, is_before);
+            const anchor_index::neighbours anchored = anchors_.around(rest.first);
+            const sequence_place limit =
+                (std::min)({next_obstacle(rest.first), next_run, anchored.behind.place()},
+                           is_before);
             const std::size_t count = count_before(rest, limit);
             const std::size_t units = Items::units(rest.items, count);
-            const bunch_path path = new_bunch(rest.first, limit);
+            const bunch_path path = new_bunch(rest.first, anchored.at_or_before.place(), limit);
             const dot first = fresh_.mint({rest.first.owner(), rest.first.counter()}, count,
                                           rest.first.index < 0);
             into_.put_run({path.get(), static_cast<std::int64_t>(first.counter)},
@@ -126,15 +126,15 @@ private:
         return low;
     }
     /// A run that was itself restored goes beside its old bunch, if no obstacle lies between. Below
-    /// it, each undo and redo would make the path longer.
-    bunch_path new_bunch(const sequence_place& old, const sequence_place& limit) const {
+    /// it, each undo and redo would make the path longer. `anchored` is the last anchored place up
+    /// to `old`: its copy must stay on it, and no other run may pass for that copy.
+    bunch_path new_bunch(const sequence_place& old, const sequence_place& anchored,
+                         const sequence_place& limit) const {
         const dot birth = fresh_.next();
         const auto hanging_on = [&](const bunch_node* bunch, std::int64_t at, std::int64_t rank) {
             return bunch_path(bunch, {at, true, rank, birth.counter, birth.replica});
         };
-        const auto start_of = [&](const bunch_path& bunch) {
-            return sequence_place{bunch.get(), static_cast<std::int64_t>(birth.counter)};
-        };
+        const auto start_of = [](const bunch_path& bunch) { return first_place(bunch.get()); };
         bunch_path path = hanging_on(old.in, old.index, restored_rank);
         if (!is_before(start_of(path), limit)) {
             // The limit lies in a run that another replica has restored at the same place.
@@ -142,8 +142,15 @@ private:
             if (rank != (std::numeric_limits<std::int64_t>::min)())
                 path = hanging_on(old.in, old.index, rank - 1);
         }
-        for (const bunch_node* in = old.in; is_restored(in); in = in->above) {
-            bunch_path beside = hanging_on(in->above, in->step.at, in->step.rank);
+        bool is_copy_of_base = true;
+        for (sequence_place at = old; is_restored(at.in);) {
+            const std::int64_t rank = at.in->step.rank;
+            is_copy_of_base = is_copy_of_base && is_copy(at);
+            at = base_of(at.in);
+            if (anchored &&
+                (is_copy_of_base ? is_before(at, anchored) : !is_before(anchored, original_of(at))))
+                break;
+            bunch_path beside = hanging_on(at.in, at.index, rank);
             if (!is_before(start_of(beside), limit)) break;
             if (is_before(old, start_of(beside))) path = std::move(beside);
         }
@@ -152,6 +159,7 @@ private:
     }
 
     const sequence_body<Items>& live_;
+    const anchor_index& anchors_;
     heirs& fresh_;
     store& into_;
     std::vector<const store*> large_others_;

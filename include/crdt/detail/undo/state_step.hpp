@@ -1,37 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "../../../wire/fields.hpp"
+#include "anchor_index.hpp"
+#include "causal_fields.hpp"
 #include "field_step.hpp"
+#include "step_insertions.hpp"
 
 #include <array>
 #include <cstddef>
 #include <deque>
 #include <initializer_list>
 #include <tuple>
-#include <type_traits>
 #include <utility>
 #include <vector>
 
 namespace joinery::crdt::detail {
-
-/// A tuple of references to the causal values in a state, however deep in structs they lie.
-template <class S>
-auto causal_fields(S& state) {
-    using type = std::remove_const_t<S>;
-    if constexpr (causal_type<type>)
-        return std::tie(state);
-    else if constexpr (wire::reflected<type>)
-        return [&]<class... Field>(wire::fields<Field...>) {
-            return std::tuple_cat(causal_fields(Field::get(state))...);
-        }(wire::fields_of<type>{});
-    else
-        return std::tuple<>();
-}
-template <class S>
-using causal_fields_of = decltype(causal_fields(std::declval<S&>()));
-template <class S>
-inline constexpr bool has_causal_field = std::tuple_size_v<causal_fields_of<S>> != 0;
 
 /// What a gossip::changes works on.
 struct changes_access {
@@ -45,17 +28,11 @@ class state_step;
 
 template <class State, class... C>
 class state_step<State, std::tuple<C&...>> {
-    /// Calls f(index) for each causal value; `index` is a constant.
-    template <class F>
-    static void for_each_index(F f) {
-        [&]<std::size_t... I>(std::index_sequence<I...>) {
-            (f(std::integral_constant<std::size_t, I>{}), ...);
-        }(std::index_sequence_for<C...>{});
-    }
     /// Calls f with the first element of each tuple, then with the second, and so on.
     template <class F, class... Tuple>
     static void zip(F f, Tuple&&... tuples) {
-        for_each_index([&](auto index) { f(std::get<decltype(index)::value>(tuples)...); });
+        for_each_field_index<State>(
+            [&](auto index) { f(std::get<decltype(index)::value>(tuples)...); });
     }
 
 public:
@@ -80,6 +57,9 @@ public:
         bool has_changed() {
             return std::apply([](auto&... each) { return (each.has_changed() || ...); }, fields_);
         }
+        void add_cancelled_to(anchor_index& anchors) {
+            zip([&](auto& each) { anchors.add_store(each.cancelled()); }, fields_);
+        }
 
     private:
         friend state_step;
@@ -92,7 +72,18 @@ public:
         };
         zip(add_field, fields_, update.fields_);
     }
+    /// To be called before add(), with the state that the update has left.
+    void note_insertions(const State& state, recorder& update) {
+        for_each_field_index<State>([&](auto index) {
+            constexpr std::size_t i = decltype(index)::value;
+            if constexpr (insertions::has_items(i))
+                insertions_.template note<i>(state, std::get<i>(update.fields_).minted(), minted());
+        });
+    }
+    /// What others have built on an item since its insertion still counts after an undo and a redo.
+    void take_insertions(state_step& reverted) { insertions_ = std::move(reverted.insertions_); }
     void inherit(const reversals& undo) {
+        insertions_.inherit(undo);
         zip([](auto& field, const reversal& each) { field.inherit(each); }, fields_, undo);
     }
     void exclude_pins(const reversals& undo) {
@@ -112,21 +103,38 @@ public:
         return all;
     }
 
+    bool restores_elements() const {
+        return std::apply(
+            [](const field_step<C>&... field) {
+                return ((views_sequence<typename C::store::view> &&
+                         field.cancelled().dot_count() != 0) ||
+                        ...);
+            },
+            fields_);
+    }
+    void add_cancelled_to(anchor_index& anchors) const {
+        zip([&](const auto& field) { anchors.add_store(field.cancelled()); }, fields_);
+    }
+
     /// Sets `delta` to what reverts the step, and returns false if that is bottom. `stacks` has all
     /// steps of the history.
     bool invert(const State& state, replica_id self,
-                std::initializer_list<const std::deque<state_step>*> stacks, reversals& undo,
-                State& delta) const {
+                std::initializer_list<const std::deque<state_step>*> stacks,
+                const anchor_index& anchors, reversals& undo, State& delta) const {
         bool has_effect = false;
-        for_each_index([&](auto index) {
+        for_each_field_index<State>([&](auto index) {
             constexpr std::size_t i = decltype(index)::value;
             const auto& value = std::get<i>(causal_fields(state));
             auto& change = std::get<i>(causal_fields(delta));
-            change =
-                std::get<i>(fields_).inverse(value, self, erased_by_others<i>(stacks), undo[i]);
+            change = std::get<i>(fields_).inverse(value, self, erased_by_others<i>(stacks), anchors,
+                                                  undo[i]);
             has_effect = has_effect || !change.context().empty();
         });
         return has_effect;
+    }
+    /// Whether that delta removes a node, a row or an element that other users have built on.
+    bool is_built_on(const State& state, replica_id self, const State& delta) const {
+        return insertions_.are_built_on({state, delta, self, minted()});
     }
     static void apply(State& state, State& delta) {
         const auto apply_field = [](auto& value, auto& change) {
@@ -136,6 +144,12 @@ public:
     }
 
 private:
+    using insertions = step_insertions<State>;
+
+    typename insertions::minted_dots minted() const {
+        return std::apply([](const auto&... field) { return std::array{&field.minted()...}; },
+                          fields_);
+    }
     /// What other steps have erased in a sequence that this step has erased in, too.
     template <std::size_t I>
     auto erased_by_others(std::initializer_list<const std::deque<state_step>*> stacks) const {
@@ -153,6 +167,7 @@ private:
     }
 
     std::tuple<field_step<C>...> fields_;
+    insertions insertions_;
 };
 
 } // namespace joinery::crdt::detail

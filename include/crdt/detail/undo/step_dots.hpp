@@ -107,6 +107,8 @@ public:
         const dot first{self_, std::exchange(next_, next_ + n)};
         const std::uint64_t lowest = is_descending ? old.counter - (n - 1) : old.counter;
         runs_.push_back({{old.replica, lowest, lowest + (n - 1)}, first, is_descending});
+        if (old.replica != self_)
+            adopted_.add(causal_context::interval{self_, first.counter, next_ - 1});
         return first;
     }
     causal_context minted() const {
@@ -114,6 +116,8 @@ public:
         if (next_ != first_) all.add(causal_context::interval{self_, first_, next_ - 1});
         return all;
     }
+    /// The minted dots that replace those of other replicas.
+    const causal_context& adopted() const { return adopted_; }
 
     /// To be called between the last mint() and the members below.
     void sort() {
@@ -166,6 +170,7 @@ private:
     std::uint64_t next_ = 1;
     std::vector<run> runs_;
     causal_context derived_;
+    causal_context adopted_;
     causal_context passed_; ///< the generations between an old dot and its derived heir
 };
 
