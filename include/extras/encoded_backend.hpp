@@ -85,17 +85,20 @@ private:
     /// Decodes in place. Nothing if the record is to stay as it is.
     std::optional<detail::record_frames> decode(storage::stored_record& record,
                                                 on_damage policy) const {
-        try {
-            detail::record_frames frames;
-            frames.read(codec_, record);
-            if (policy == on_damage::salvage && frames.is_torn && !frames.is_stale)
-                return std::nullopt;
-            return frames;
-        } catch (const storage::store_failure&) {
-            if (policy == on_damage::refuse || !detail::record_frames::salvage(codec_, record))
-                throw;
+        using detail::record_frames;
+        const bool salvages = policy == on_damage::salvage;
+        if (salvages && record_frames::has_lost_marker(record) &&
+            record_frames::salvage(codec_, record))
             return std::nullopt;
+        record_frames frames;
+        try {
+            frames.read(codec_, record);
+        } catch (const storage::store_failure&) {
+            if (salvages && record_frames::salvage(codec_, record)) return std::nullopt;
+            throw;
         }
+        if (salvages && frames.is_torn && !frames.is_stale) return std::nullopt;
+        return frames;
     }
 
     /// Encrypting a ring with its own key would lose that key, and so all records.

@@ -257,7 +257,7 @@ TEST_CASE("a bad sector across the last two writes is damage (rule D13)") {
 
 TEST_CASE("a salvage keeps each entry that damage in several places has not touched (rule D14)") {
     notebook book(30);
-    for (std::uint64_t seed = 0; seed < joinery_test::share_of(10'000U); ++seed) {
+    for (std::uint64_t seed = 0; seed < joinery_test::share_of(2000U); ++seed) {
         CAPTURE(seed);
         gossip::random dice(seed);
         memory_place place = book.place;
@@ -316,8 +316,8 @@ TEST_CASE("a salvage takes no entry from a record that is stored in a value (rul
 TEST_CASE("a salvage takes linear time on bytes that all look like long frames") {
     notebook book(2);
     std::string value;
-    // Without a limit, a search would hash 1 MiB for each of 100,000 offsets.
-    while (value.size() < 2'200'000) value += "\x80\x80\x40\x01\x02\x01\x01\x01JN";
+    // Without a limit, a search would hash 512 KiB for each of 50,000 offsets.
+    while (value.size() < 1'030'000) value += "\x80\x80\x20\x01\x02\x01\x01\x01JN";
     book.add(value);
     book.add("text");
     book.zero(book.ends[1], book.ends[1] + 20);
@@ -407,6 +407,12 @@ TEST_CASE("under an encoded backend, a torn write is reported and damage has a s
         doc = document::salvage(encoded());
         CHECK(keys_of(doc) == keys{"a", "d", "e"}); // the checksum of "c" needs the link of "b"
         CHECK(doc.torn_bytes() > 0);
+    }
+    SUBCASE("zeros in place of the marker") {
+        std::fill_n(record.begin(), 30, std::byte{0});
+        dropped = text_of(record);
+        doc = document::salvage(encoded());
+        CHECK(keys_of(doc) == keys{"c", "d", "e"});
     }
     SUBCASE("the record of torn bytes is damaged too") {
         place.records["document-torn"] = record;

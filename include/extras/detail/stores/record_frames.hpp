@@ -69,7 +69,16 @@ struct record_frames {
         throw failure(record, wrong);
     }
 
-    /// For a record that read() refuses: decodes in place each frame whose digest holds, and puts
+    /// Whether zeros stand for the marker, so that read() would take the frames for plain bytes.
+    static bool has_lost_marker(const storage::stored_record& record) {
+        const std::string_view all = text_view(record.bytes);
+        const std::size_t written = all.find_first_not_of('\0');
+        if (written < storage::encoded_marker.size()) return false;
+        for (std::size_t at = written; at < all.size(); ++at)
+            if (size_at(all, at) > 0) return true;
+        return false;
+    }
+    /// For a record that read() cannot take: decodes in place each frame whose digest holds, and puts
     /// zeros for the other bytes. False, without a change, if the record is not damaged.
     /// Throws storage::store_failure if such a frame does not decode, as under a wrong key.
     static bool salvage(const codec& how, storage::stored_record& record) try {

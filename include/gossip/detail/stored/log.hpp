@@ -30,7 +30,7 @@ public:
             throw storage::store_failure("a stored document needs a store that locks or fences");
         for (const storage::stored_record& stored : backend_.salvage_all()) {
             if (stored.name == torn_name && (stored.is_damaged || !stored.undecoded.empty()))
-                damaged_torn_ = whole_of(stored);
+                earlier_torn_ = whole_of(stored);
             if (stored.name != record_name) continue;
             try {
                 open(hash_key, stored);
@@ -100,10 +100,14 @@ private:
         may_append_ = true;
     }
     void save_torn() {
-        if (damaged_torn_) write(act::replace, torn_name, *damaged_torn_);
-        damaged_torn_.reset();
-        if (!write(act::append, torn_name, unsaved_torn_)) // a user has deleted it meanwhile
-            write(act::replace, torn_name, unsaved_torn_);
+        if (!earlier_torn_ && !write(act::append, torn_name, unsaved_torn_))
+            earlier_torn_.emplace(); // a user has deleted them meanwhile
+        if (earlier_torn_) {
+            std::vector<std::byte> all = *earlier_torn_;
+            all.insert(all.end(), unsaved_torn_.begin(), unsaved_torn_.end());
+            write(act::replace, torn_name, all);
+            earlier_torn_.reset();
+        }
         unsaved_torn_ = std::vector<std::byte>();
     }
     /// Returns the birth of the record. Nothing if an append has found that something else has
@@ -131,8 +135,8 @@ private:
     storage::any_backend backend_;
     document_record record_;
     std::vector<std::byte> unsaved_torn_;
-    /// The record of torn bytes, if its backend finds that torn or damaged too, and takes no append.
-    std::optional<std::vector<std::byte>> damaged_torn_;
+    /// What earlier starts have dropped, if its record takes no append and must be replaced.
+    std::optional<std::vector<std::byte>> earlier_torn_;
     std::size_t torn_size_ = 0;
     std::uint64_t born_ = 0;
     std::exception_ptr fenced_;
