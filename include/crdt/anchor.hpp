@@ -22,8 +22,8 @@ enum anchor_side : std::uint8_t { before, after };
 ///
 /// State      the bytes of an element's place, and a side of it; without a place, an end.
 /// Value      the sequence tells its offset. Nothing has to exist, not even the element.
-/// Invariant  anchors of one sequence ascend from its start to its end. One after an element that
-///            an undo has restored is an exception: it sorts before the anchors of the copy.
+/// Invariant  anchors of one sequence ascend from its start to its end. One of an element that
+///            an undo has restored is an exception: it still sorts at the element's old place.
 class anchor {
 public:
     static constexpr std::string_view schema_name = "anchor";

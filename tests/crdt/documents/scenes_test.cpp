@@ -211,7 +211,12 @@ const std::vector<scene> scenes_of_anchors = {
      "A write c 0 abcde ; A mark c 1 2 ; A cut c 0 5 ; A undo ; A cut c 3 2 ; A undo", "c:a[bc]de"},
     {"typing behind a restored mark",
      "A write c 0 abc ; A mark c 1 2 ; A cut c 0 3 ; A undo ; A write c 3 d", "c:a[bc]d"},
+    {"typing before a restored mark",
+     "A write c 0 abc ; A mark c 1 1 ; A cut c 1 1 ; A undo ; A write c 1 x", "c:ax[b]c"},
     {"a field that is not causal", "A type 0 abcd ; A bookmark 2 ; A delete 0 4 ; A undo", "ab^cd"},
+    {"a cursor stays while other letters return",
+     "A type 0 abcde ! B cursor_after 1 ; A delete 0 5 ; A undo ; A delete 3 2 ; A undo",
+     "abcde@1"},
 };
 
 std::string drawn(const card& row) {
@@ -255,6 +260,8 @@ struct user {
             steps.redo()(state, id);
         else if (verb == "cursor")
             cursor = state.note.anchor(std::stoul(with.at(0)));
+        else if (verb == "cursor_after")
+            cursor = state.note.anchor(std::stoul(with.at(0)), crdt::after);
         else if (how == "*")
             edit(state, id);
         else
@@ -409,6 +416,34 @@ TEST_CASE("no undo or redo removes what another user has built on, and all else 
 
 TEST_CASE("the anchors of a state keep their letters when an undo restores them (rule U11)") {
     check_scenes(scenes_of_anchors);
+}
+
+TEST_CASE("no typed text passes for the copy of an erased letter (rule U11)") {
+    crdt::text text;
+    std::vector<crdt::anchor> cursors;
+    for (unsigned turn = 0; turn < 8; ++turn) {
+        text.insert({1 + turn % 2}, text.size(), "a");
+        cursors.push_back(text.anchor(text.size(), crdt::after));
+    }
+    cursors.pop_back();
+    text.erase({1}, 0, cursors.size());
+    for (unsigned turn = 0; turn < 1000; ++turn) text.insert({1 + turn % 2}, 0, "b");
+    for (const crdt::anchor& each : cursors) CHECK(text.offset(each) == 0);
+}
+
+TEST_CASE("a mark keeps its letter after many insertions at the start (rule U11)") {
+    user a{{1}};
+    for (unsigned turn = 0; turn < 700; ++turn) {
+        a.state.note.insert({2 + turn % 2}, 0, "b");
+        if (turn < 680) continue;
+        user trial = a;
+        const crdt::anchor end = trial.state.note.anchor(1, crdt::after);
+        trial.state.bookmark.assign(trial.id, 1, end);
+        trial.state.note.erase(trial.id, 1, turn);
+        trial.act("", "delete", {"0", "1"});
+        trial.act("", "undo", {});
+        CHECK(trial.state.note.offset(end) == 1);
+    }
 }
 
 TEST_CASE("an undo of text takes no longer in a state with many anchors (rule U11)") {

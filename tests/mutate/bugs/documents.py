@@ -49,7 +49,7 @@ BUGS: dict[str, list[Edit]] = {
     "U4_single_letters_ignore_other_steps": instead(
         SEQUENCE, "lies_in_restored(first.in)", "false"
     ),
-    "U4_behind_restored_runs": unless(SEQUENCE, "path = hanging_on(old.in, old.index, rank - 1);"),
+    "U4_behind_restored_runs": instead(SEQUENCE, "(rank / copy_rank + 1) * copy_rank", "copy_rank"),
     "U4_never_beside": unless(SEQUENCE, "path = std::move(beside);"),
     "U4_beside_despite_obstacles": instead(
         SEQUENCE, "!is_before(start_of(beside), limit)", "false"
@@ -89,7 +89,10 @@ BUGS: dict[str, list[Edit]] = {
     ),
     "U11_anchors_of_steps_unseen": unless(HISTORY, "recorded.add_cancelled_to(anchors_);"),
     "U11_anchor_misses_the_copy": instead(
-        "sequence/restored_places", "!equal_paths(place.in, wanted.in)", "true"
+        "sequence/restored_places", "!equal_paths(base.in, wanted.in)", "true"
+    ),
+    "U11_other_runs_pass_for_copies": instead(
+        SEQUENCE, "!is_copy_of_base && is_copy_rank(rank)", "false"
     ),
 }
 

@@ -127,7 +127,7 @@ private:
     }
     /// A run that was itself restored goes beside its old bunch, if no obstacle lies between. Below
     /// it, each undo and redo would make the path longer. `anchored` is the last anchored place up
-    /// to `old`: its copy must stay on it, and no other run may pass for that copy.
+    /// to `old`: its copy must stay on it.
     bunch_path new_bunch(const sequence_place& old, const sequence_place& anchored,
                          const sequence_place& limit) const {
         const dot birth = fresh_.next();
@@ -135,17 +135,18 @@ private:
             return bunch_path(bunch, {at, true, rank, birth.counter, birth.replica});
         };
         const auto start_of = [](const bunch_path& bunch) { return first_place(bunch.get()); };
-        bunch_path path = hanging_on(old.in, old.index, restored_rank);
+        bunch_path path = hanging_on(old.in, old.index, copy_rank);
         if (!is_before(start_of(path), limit)) {
             // The limit lies in a run that another replica has restored at the same place.
             const std::int64_t rank = at_depth(limit.in, path.get()->depth)->step.rank;
             if (rank != (std::numeric_limits<std::int64_t>::min)())
-                path = hanging_on(old.in, old.index, rank - 1);
+                path = hanging_on(old.in, old.index, (rank / copy_rank + 1) * copy_rank);
         }
         bool is_copy_of_base = true;
         for (sequence_place at = old; is_restored(at.in);) {
-            const std::int64_t rank = at.in->step.rank;
+            std::int64_t rank = at.in->step.rank;
             is_copy_of_base = is_copy_of_base && is_copy(at);
+            if (!is_copy_of_base && is_copy_rank(rank)) ++rank;
             at = base_of(at.in);
             if (anchored &&
                 (is_copy_of_base ? is_before(at, anchored) : !is_before(anchored, original_of(at))))
