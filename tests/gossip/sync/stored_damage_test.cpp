@@ -319,9 +319,36 @@ TEST_CASE("a salvage takes linear time on bytes that all look like long frames")
     // Without a limit, a search would hash 512 KiB for each of 50,000 offsets.
     while (value.size() < 1'030'000) value += "\x80\x80\x20\x01\x02\x01\x01\x01JN";
     book.add(value);
-    book.add("text");
+    book.add(std::string(200, 'x'));
+    book.add(std::string(150, 'x'));
+    for (int i = 0; i < 2; ++i) book.add(std::string(5000, 'x')); // behind a spent limit
     book.zero(book.ends[1], book.ends[1] + 20);
     CHECK(keys_of(salvage(book.place)) == book.without(2, 2));
+}
+
+TEST_CASE("a salvage keeps long entries behind many damaged lengths (rule D14)") {
+    constexpr std::size_t notes = 300;
+    notebook book(notes);
+    for (int i = 0; i < 2; ++i) book.add(std::string(300'000, 'x'));
+    for (std::size_t i = 0; i < notes; i += 3) {
+        book.zero(book.ends[i] - 8, book.ends[i]);
+        wire::store_varint(&book.record()[book.ends[i]], 290'000);
+    }
+    CHECK(salvage(book.place).state().notes.contains(book.all[notes]));
+}
+
+TEST_CASE("a salvage takes linear time if bad bodies and bad links alternate") {
+    notebook book(1);
+    bytes& record = book.record();
+    const auto entry = gossip::detail::document_entry::of_servers(0, {});
+    for (int i = 0; i < 10'000; ++i) {
+        const std::size_t begin = record.size();
+        for (int frames = 0; frames < 3; ++frames) entry.append_to(record);
+        const std::size_t frame_size = (record.size() - begin) / 3;
+        record[begin + 1] ^= std::byte{1};
+        record[begin + 2 * frame_size - 1] ^= std::byte{1};
+    }
+    CHECK(keys_of(salvage(book.place)) == book.all);
 }
 
 TEST_CASE("a salvage of an undamaged document is a plain start, and else takes a new id") {
@@ -414,6 +441,20 @@ TEST_CASE("under an encoded backend, a torn write is reported and damage has a s
         doc = document::salvage(encoded());
         CHECK(keys_of(doc) == keys{"c", "d", "e"});
     }
+    SUBCASE("other bytes in place of the marker") {
+        std::fill_n(record.begin(), 30, std::byte{'x'});
+        dropped = text_of(record);
+        CHECK_THROWS_AS(document{encoded()}, document_damaged);
+        CHECK(text_of(record) == dropped);
+        doc = document::salvage(encoded());
+        CHECK(keys_of(doc) == keys{"c", "d", "e"});
+    }
+    SUBCASE("only the marker is damaged") {
+        record[1] ^= std::byte{1};
+        dropped = text_of(record);
+        doc = document::salvage(encoded());
+        CHECK(keys_of(doc) == keys{"a", "b", "c", "d", "e"});
+    }
     SUBCASE("the record of torn bytes is damaged too") {
         place.records["document-torn"] = record;
         place.records["document-torn"].resize(20);
@@ -424,6 +465,16 @@ TEST_CASE("under an encoded backend, a torn write is reported and damage has a s
     put(doc, "later");
     CHECK(document(encoded()).state() == doc.state());
     CHECK(text_of(encoded().read_all().at(1).bytes) == dropped);
+}
+
+TEST_CASE("a plain record that holds an encoded one is encoded like any other") {
+    memory_place inner;
+    document other(extras::encoded_backend(memory_backend{&inner}, {}));
+    put(other, "foreign");
+    notebook book(1);
+    book.add(text_of(inner.records.at("document")));
+    const document doc(extras::encoded_backend(memory_backend{&book.place}, {}), options);
+    CHECK(keys_of(doc) == book.all);
 }
 
 TEST_CASE("a record that is cut short within its snapshot is damaged (rule D13)") {

@@ -69,24 +69,29 @@ struct record_frames {
         throw failure(record, wrong);
     }
 
-    /// Whether zeros stand for the marker, so that read() would take the frames for plain bytes.
+    /// Whether damage has hit the marker, so that read() would take the frames for plain bytes. A
+    /// plain record may hold frames in a value, but neither begins with zeros nor ends in a frame.
     static bool has_lost_marker(const storage::stored_record& record) {
         const std::string_view all = text_view(record.bytes);
-        const std::size_t written = all.find_first_not_of('\0');
-        if (written < storage::encoded_marker.size()) return false;
-        for (std::size_t at = written; at < all.size(); ++at)
-            if (size_at(all, at) > 0) return true;
+        if (has_marker(all)) return false;
+        const bool is_zeroed = has_zeros_for_marker(all);
+        for (std::size_t at = storage::encoded_marker.size(); at < all.size(); ++at) {
+            const std::size_t size = size_at(all, at);
+            if (size > 0 && (is_zeroed || at + size == all.size())) return true;
+        }
         return false;
     }
-    /// For a record that read() cannot take: decodes in place each frame whose digest holds, and puts
+    /// For a record that read() cannot take: decodes in place each frame whose digest holds, with
     /// zeros for the other bytes. False, without a change, if the record is not damaged.
     /// Throws storage::store_failure if such a frame does not decode, as under a wrong key.
     static bool salvage(const codec& how, storage::stored_record& record) try {
-        const std::string_view all = text_view(record.bytes);
+        const std::string_view stored = text_view(record.bytes);
         const std::size_t first = storage::encoded_marker.size();
-        // A plain record has no frames, and begins with no zeroed sector.
-        bool is_encoded = has_marker(all) || all.find_first_not_of('\0') >= first;
-        bool has_gap = all.size() <= first;
+        bool is_encoded = has_marker(stored) || has_zeros_for_marker(stored);
+        bool has_gap = stored.size() <= first || !stored.starts_with(storage::encoded_marker);
+        // The first frame follows the right marker, whatever has become of the stored one.
+        const std::string mended = std::string(stored).replace(0, first, storage::encoded_marker);
+        const std::string_view all = mended;
         std::vector<std::byte> plain;
         for (std::size_t at = first; at < all.size();) {
             const std::size_t link_size = at < tail ? first : tail;
@@ -123,6 +128,9 @@ private:
         const std::string_view marker = storage::encoded_marker;
         return all.size() >= marker.size() &&
                (all.substr(0, 4) == marker.substr(0, 4) || all.substr(4, 4) == marker.substr(4));
+    }
+    static bool has_zeros_for_marker(std::string_view all) {
+        return all.find_first_not_of('\0') >= storage::encoded_marker.size();
     }
     static void append_decoded(const codec& how, const std::string& name, std::string_view previous,
                                std::string_view frame, std::vector<std::byte>& to) {

@@ -69,7 +69,7 @@ private:
             auto frame = search_.good_frame(found.end, link);
             if (!frame) frame = search_.frame_with_bad_link(found.end, link);
             if (!frame) {
-                next = search_.next_after(found.end);
+                next = next_after(found.end);
                 frame = log_frame::between(stored_, found.end, next, link); // has a bad length
             }
             if (!frame) break;
@@ -78,7 +78,9 @@ private:
         }
         if (found.body_count != 0) runs_.push_back(found);
         if (found.has_updates()) last_with_updates_ = found;
-        return found.end == stored_.size() ? found.end : behind_bad_frame(found.end, next);
+        if (found.end == stored_.size()) return found.end;
+        const auto bad = log_frame::at(stored_, found.end);
+        return bad && has_in_value(*bad, next) ? bad->end : next;
     }
     void add(const log_frame& frame, run& to) {
         bodies_.push_back(frame.body);
@@ -90,13 +92,13 @@ private:
         to.updates.last = entry->numbers.last;
     }
 
-    /// Where to go on behind the bad frame at `bad`, if a search has found a good one at `next`.
-    std::size_t behind_bad_frame(std::size_t bad, std::size_t next) {
+    /// The offset of the next readable frame behind the bad one at `bad`; else the record's size.
+    std::size_t next_after(std::size_t bad) {
+        // A search would pass over a frame with a bad link, and over the one that confirms it.
         const auto frame = log_frame::at(stored_, bad);
-        if (!frame) return next;
-        const bool is_next_missed =
-            frame->end < next && search_.frame_with_bad_link(frame->end, frame->link);
-        return is_next_missed || has_in_value(*frame, next) ? frame->end : next;
+        const bool leads_to_bad_link = frame && !search_.good_frame(frame->end, frame->link) &&
+                                       search_.frame_with_bad_link(frame->end, frame->link);
+        return leads_to_bad_link ? frame->end : search_.next_after(bad);
     }
     /// Whether the good frame at `inner` is only a part of the value of a bad one.
     bool has_in_value(const log_frame& outer, std::size_t inner) {

@@ -11,13 +11,13 @@ namespace joinery::storage::detail {
 
 /// Finds good frames behind a bad one, where nothing tells at which offset a frame begins.
 ///
-/// State      a log, which it does not own; how many more bytes it may hash.
+/// State      a log, which it does not own; how many bytes it has hashed.
 /// Cost       O(bytes of the log) for all calls that move forward. Any byte can look like the start
-///            of a long frame, so once the budget is spent, only short frames are checked.
+///            of a long frame, so long frames are checked only within a budget. That grows with
+///            the offset, so bytes that use it up do not hide the rest of the log.
 class frame_search {
 public:
-    frame_search(bytes_view log, const log_format& format)
-        : log_(log), format_(format), budget_(format.search_effort * (log.size() + mebibyte)) {}
+    frame_search(bytes_view log, const log_format& format) : log_(log), format_(format) {}
 
     /// Whether it has passed over a frame that may be good.
     bool has_given_up() const { return has_given_up_; }
@@ -63,11 +63,13 @@ private:
     bool afford(const log_frame& frame) {
         const std::size_t size = frame.body.size();
         if (size <= short_body) return true;
-        if (size > budget_) {
+        if (!format_.may_be_body(frame.body)) return false;
+        const auto offset = static_cast<std::uint64_t>(frame.body.data() - log_.data());
+        if (hashed_ + size > format_.search_effort * (mebibyte + log_.size() + offset)) {
             has_given_up_ = true;
             return false;
         }
-        budget_ -= size;
+        hashed_ += size;
         return true;
     }
     std::size_t end_of_chain(log_frame last) {
@@ -77,7 +79,7 @@ private:
 
     bytes_view log_;
     log_format format_;
-    std::uint64_t budget_;
+    std::uint64_t hashed_ = 0;
     bool has_given_up_ = false;
 };
 

@@ -35,19 +35,18 @@ inline bool is_changed(const log_frame& frame, bytes_view stored, std::uint64_t 
     return false;
 }
 
-/// Whether no crash explains the bad frame at `bad`, which should follow the link `previous`. If
-/// too many bytes look like frames to check them all, the answer is the safe one.
-inline bool is_damage(bytes_view log, std::size_t bad, std::uint64_t previous,
-                      const log_format& format) {
-    if (const auto frame = log_frame::at(log, bad)) {
-        if (is_changed(*frame, log.subspan(bad, frame->end - bad), previous)) return true;
+/// Whether no crash explains the `tail` of a log, whose first frame should follow `previous` and
+/// does not. If too many bytes look like frames to check them all, the answer is the safe one.
+inline bool is_damage(bytes_view tail, std::uint64_t previous, const log_format& format) {
+    if (const auto frame = log_frame::at(tail, 0)) {
+        if (is_changed(*frame, tail.first(frame->end), previous)) return true;
         const auto is_written = [](std::byte each) { return each != std::byte{0}; };
-        if (format.has_single_writes && std::ranges::any_of(log.subspan(frame->end), is_written))
+        if (format.has_single_writes && std::ranges::any_of(tail.subspan(frame->end), is_written))
             return true;
     }
-    if (log_frame::between(log, bad, log.size(), previous)) return true; // its length has changed
-    frame_search search(log, format);
-    return search.frame_with_bad_link(bad, previous) || search.next_after(bad) != log.size() ||
+    if (log_frame::between(tail, 0, tail.size(), previous)) return true; // its length has changed
+    frame_search search(tail, format);
+    return search.frame_with_bad_link(0, previous) || search.next_after(0) != tail.size() ||
            search.has_given_up();
 }
 
@@ -71,7 +70,7 @@ inline log_scan scan_log(bytes_view log, const log_format& format,
         scan.good_bytes = frame->end;
     }
     if (scan.good_bytes == log.size()) return scan;
-    const bool is_damaged = is_damage(log, scan.good_bytes, scan.link, format);
+    const bool is_damaged = is_damage(log.subspan(scan.good_bytes), scan.link, format);
     scan.end = is_damaged ? log_end::damaged : log_end::torn;
     return scan;
 }
