@@ -219,6 +219,13 @@ TEST_CASE("any wrong byte is damage, and a salvage loses at most its entry (rule
     }
 }
 
+TEST_CASE("a last frame whose length has grown is damaged, and not cut short (rule D13)") {
+    notebook book(2);
+    book.record()[book.ends[0]] = std::byte{0x7f};
+    CHECK_THROWS_AS(open(book.place), document_damaged);
+    CHECK(keys_of(salvage(book.place)) == book.all);
+}
+
 TEST_CASE("a bad sector is damage although the last write is cut (rules D13, D14)") {
     notebook book(40);
     book.zero(512, 1024);
@@ -311,6 +318,14 @@ TEST_CASE("a salvage takes no entry from a record that is stored in a value (rul
         book.zero(from, to);
         CHECK(keys_of(salvage(book.place)) == book.without(3, 3));
     }
+}
+
+TEST_CASE("a salvage leaves out frames in a value even if their numbers fit (rule D14)") {
+    const std::string foreign = foreign_record();
+    notebook book(1);
+    book.add(foreign.substr(foreign.size() / 2));
+    book.record().back() ^= std::byte{1};
+    CHECK(keys_of(salvage(book.place)) == book.without(1, 1));
 }
 
 TEST_CASE("a salvage takes linear time on bytes that all look like long frames") {
@@ -470,7 +485,7 @@ TEST_CASE("under an encoded backend, a torn write is reported and damage has a s
 TEST_CASE("a plain record that holds an encoded one is encoded like any other") {
     memory_place inner;
     document other(extras::encoded_backend(memory_backend{&inner}, {}));
-    put(other, "foreign");
+    for (const char* key : {"a", "b"}) put(other, key);
     notebook book(1);
     book.add(text_of(inner.records.at("document")));
     const document doc(extras::encoded_backend(memory_backend{&book.place}, {}), options);

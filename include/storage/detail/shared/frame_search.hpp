@@ -63,7 +63,6 @@ private:
     bool afford(const log_frame& frame) {
         const std::size_t size = frame.body.size();
         if (size <= short_body) return true;
-        if (!format_.may_be_body(frame.body)) return false;
         const auto offset = static_cast<std::uint64_t>(frame.body.data() - log_.data());
         if (hashed_ + size > format_.search_effort * (mebibyte + log_.size() + offset)) {
             has_given_up_ = true;
