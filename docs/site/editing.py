@@ -13,8 +13,8 @@ from api import Header, Member, Type
 HOOKS = set("""
     follow_clock was_expire_called
     answer cancelled causal changes context_part explains extend_delta fields_of find_overruling
-    footprint for_each_entry fragment has_floor held locates map_values max_stamp merge_made
-    merge_moved next_piece own_entries read removes renamed rewind_stamps spelled split
+    footprint for_each_entry fragment has_floor held list_edits locates map_values max_stamp
+    merge_made merge_moved next_piece own_entries read removes renamed rewind_stamps spelled split
     store touched widens write write_piece write_short writes_short""".split())
 # Other classes use some of those names for calls of their own. Only one with hooks has these.
 SIGNS_OF_HOOKS = {"for_each_entry", "explains", "locates", "widens"}

@@ -126,6 +126,16 @@ public:
     void changes(const tree& delta, entry_id at, F& f) const {
         moves_.changes(delta.moves_, at, f);
     }
+    /// See detail::tree_edits. A move does not tell whether its node is new.
+    void list_edits(entry_id at, auto& edits) const {
+        moves_.for_each_written([&](const Node& node) {
+            const parent_type* const to = moves_.find(node);
+            edits.may_erase = edits.may_erase || to == nullptr;
+            if (to == nullptr) return;
+            edits.inserted.push_back(detail::path_of(at, node));
+            edits.place(at, node, *to);
+        });
+    }
     tree fragment(entry_id at, const id_set& ids) const { return tree(moves_.fragment(at, ids)); }
     tree renamed(const tree& known, replica_id from, replica_id to) const {
         return tree(moves_.renamed(known.moves_, from, to));

@@ -17,15 +17,17 @@ public:
                              std::to_string(stamp_ms) + " ms: a clock is or was wrong") {}
 };
 
-/// An update has an irreducible part above config.max_blob. A replica undoes the whole update,
-/// unless the disk or the memory fails meanwhile. An engine has no copy to return to: the update
-/// stands there, and peers get its other parts. While such a value stands, item_too_large is
-/// reported.
+/// An update has an irreducible part above config.max_blob, or an entry beyond the sync_options of
+/// a stored_document, which undoes the whole update. So does a replica, unless the disk or the
+/// memory fails meanwhile. An engine has no copy to return to: the update stands there, and peers
+/// get its other parts. While such a value stands, item_too_large is reported.
 class value_too_large : public std::length_error {
 public:
     explicit value_too_large(std::size_t bytes)
         : std::length_error("gossip: a value of " + std::to_string(bytes) +
                             " bytes exceeds max_blob and is not replicated") {}
+    explicit value_too_large(const std::string& cause)
+        : std::length_error("gossip: the update could never sync: " + cause) {}
 };
 
 } // namespace joinery::gossip

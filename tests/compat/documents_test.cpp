@@ -61,7 +61,6 @@ TEST_CASE("a stored document sends its unsent updates, and can discard its refus
         REQUIRE(phone.refused().size() == 1);
         CHECK(items(phone.refused().front()) == "no rules;");
 
-        // While an update is refused, only those that are stored as unsent are uploaded.
         CHECK(sync_planner(phone, server) == sync_status::rejected);
         CHECK(items(server.state()) == "eggs;figs;jam;rules;tea;");
         CHECK(outline(server.state().cards) == "cook shop");

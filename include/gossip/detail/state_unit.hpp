@@ -27,5 +27,4 @@
 
 #define JOINERY_DETAIL_UNIT_stored_document(prefix, ...)                                           \
     JOINERY_DETAIL_UNIT_document(prefix, __VA_ARGS__);                                             \
-    prefix template class joinery::gossip::detail::document_store<__VA_ARGS__>;                    \
-    prefix template class joinery::gossip::detail::stored_session<__VA_ARGS__>
+    prefix template class joinery::gossip::detail::document_store<__VA_ARGS__>

@@ -125,7 +125,7 @@ public:
     virtual bytes message(const app& delta) const = 0;
     virtual std::uint64_t server_id() const = 0;
     virtual bool has_unsent() const = 0;
-    virtual std::vector<std::string> refused_marks() const = 0;
+    virtual std::vector<app> refused() const = 0;
     virtual void discard_refused() = 0;
     virtual std::size_t torn_bytes() const = 0;
     /// The marks that its watch has reported.
@@ -159,10 +159,10 @@ public:
     bytes message(const app& delta) const override { return doc_.message(converted<State>(delta)); }
     std::uint64_t server_id() const override { return doc_.server_id(); }
     bool has_unsent() const override { return doc_.has_unsent(); }
-    std::vector<std::string> refused_marks() const override {
-        std::vector<std::string> marks;
-        for (const State& delta : doc_.refused()) marks.push_back(delta.marks.elements().at(0));
-        return marks;
+    std::vector<app> refused() const override {
+        std::vector<app> deltas;
+        for (const State& delta : doc_.refused()) deltas.push_back(converted<app>(delta));
+        return deltas;
     }
     void discard_refused() override { doc_.discard_refused(); }
     std::size_t torn_bytes() const override { return doc_.torn_bytes(); }

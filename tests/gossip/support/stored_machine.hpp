@@ -27,6 +27,13 @@ inline void expect(bool holds, std::string_view otherwise) {
 
 using tally = std::map<std::string, std::uint64_t>;
 
+/// The notes' dots that a delta cancels. An update that overwrites the delta may inherit them.
+inline app cancelled_notes(const app& delta) {
+    app cancelled;
+    cancelled.notes = gossip::detail::cancellations(delta.notes);
+    return cancelled;
+}
+
 /// A change that a machine has tried to store.
 struct written {
     app delta;
@@ -113,13 +120,15 @@ public:
         image.floor = backup.floor;
     }
 
-    /// f(delta) makes one call, and sets what that tries to store. False if the call has failed.
+    /// f(delta) makes one call, and sets what that tries to store. False if the call has thrown.
     template <class F>
     bool call(written change, F f) {
         const app before = running->state();
         try {
             f(change.delta);
         } catch (const planned_failure&) {
+            expect(running->state() == before, "an update that throws has changed the state");
+            return false;
         } catch (const storage::store_failure&) {
             change.is_sure = false;
             ++(*counts_)["failed writes"];
@@ -135,10 +144,21 @@ public:
         return change.is_sure;
     }
 
+    /// The marks of the updates that are refused on their own, and not among the leftovers.
+    std::set<std::string> refused_marks() const {
+        std::set<std::string> marks;
+        for (const app& delta : running->refused())
+            if (const written* const update = update_of(delta)) marks.insert(update->mark);
+        return marks;
+    }
     void discard_refused() {
-        const std::vector<std::string> marks = running->refused_marks();
-        if (marks.empty()) return;
-        const std::set<std::string> refused(marks.begin(), marks.end());
+        const std::vector<app> listed = running->refused();
+        if (listed.empty()) return;
+        const std::set<std::string> refused = refused_marks();
+        for (const app& delta : listed) {
+            if (update_of(delta) == nullptr) doubt_parts_of(delta);
+            image.writes.push_back({cancelled_notes(delta), {}, false});
+        }
         const auto is_refused = [&](const written& each) { return refused.contains(each.mark); };
         const app before = running->state();
         try {
@@ -146,12 +166,13 @@ public:
             std::erase_if(image.writes, is_refused);
             expect(crdt::leq(running->state(), image.join_of_writes(false)),
                    "a discard has left something");
+            image.floor = crdt::join(image.join_of_writes(true), running->state());
             ++(*counts_)["discards"];
         } catch (const storage::store_failure&) {
             expect(running->state() == before, "a failed discard has changed the state");
             for (written& each : image.writes) each.is_sure = each.is_sure && !is_refused(each);
+            image.floor = image.join_of_writes(true);
         }
-        image.floor = image.join_of_writes(true);
         expect(crdt::leq(known(image.floor), running->state()), "a discard has erased too much");
     }
 
@@ -167,6 +188,23 @@ private:
             if (options.drops_cached_pages) disk_files::drop_cached_pages(handle);
         }
     };
+
+    /// The local update that has just this delta; null if there is none.
+    const written* update_of(const app& delta) const {
+        for (const written& each : image.writes)
+            if (!each.mark.empty() && known(each.delta) == delta) return &each;
+        return nullptr;
+    }
+    /// A discard may take these parts out of any write.
+    void doubt_parts_of(const app& delta) {
+        ++(*counts_)["discards of leftovers"];
+        const app all = image.join_of_writes(false);
+        for (written& each : image.writes) {
+            if (each.is_sure) each.delta = crdt::difference(each.delta, delta);
+            if (delta.marks.contains(each.mark)) each.mark.clear();
+        }
+        image.writes.push_back({all, {}, false});
+    }
 
     static bool is_failed_update(const written& each) {
         return !each.is_sure && !each.mark.empty();

@@ -68,7 +68,7 @@ struct notebook {
     }
 
     memory_place place;
-    document doc{memory_backend{&place}, without_compaction(), options};
+    document doc{memory_backend{&place}, without_compaction(), {.max_entry = 2U << 20U}};
     keys all;
     std::vector<std::size_t> ends; ///< of the updates' frames
 };

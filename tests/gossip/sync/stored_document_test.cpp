@@ -48,26 +48,41 @@ TEST_CASE("an update is one write, and is stored before a watch sees it (rules D
     CHECK(open(place).fingerprint() == gossip::document<app>(doc.state()).fingerprint());
 }
 
-TEST_CASE("a function that throws after a change stores that change, and no other (rule D1)") {
-    memory_place place;
-    {
-        document first = open(place);
-        put(first, "earlier");
+/// Has no gauge, so nothing tells whether a function has changed it.
+struct high_score {
+    std::uint8_t points = 0;
+
+    bool merge(const high_score& other) {
+        return std::exchange(points, std::max(points, other.points)) != points;
     }
+    void write(wire::writer& w) const { w.u8(points); }
+    void read(wire::reader& r) { points = r.u8(); }
+    bool operator==(const high_score&) const = default;
+};
+
+TEST_CASE(
+    "a function that throws after a change changes nothing, and costs the id (rules D1, D4)") {
+    memory_place place;
     document doc = open(place);
+    const crdt::replica_id first_id = id_of_an_update(doc);
+    const memory_place before = place;
     const auto write_and_throw = [](app& state, crdt::replica_id id) -> app {
         state.marks.add(id, "made");
         throw planned_failure{};
     };
     CHECK_THROWS_AS(doc.update(write_and_throw), planned_failure);
-    CHECK(open(place).state().marks.contains("made"));
+    CHECK(doc.state().marks.empty());
+    CHECK(place.records == before.records);
+    CHECK(id_of_an_update(doc) != first_id);
 
-    gossip::document<app> server;
-    sync_through(doc, [&](const bytes& request) {
-        return server.answer(request, [](const app& news) { return news.marks.empty(); });
-    });
-    REQUIRE(doc.refused().size() == 1);
-    CHECK(doc.refused().front().notes.empty());
+    memory_place other;
+    auto game = open<high_score>(other);
+    const auto score_and_throw = [](high_score& best, crdt::replica_id) -> high_score {
+        best.points = 7;
+        throw planned_failure{};
+    };
+    CHECK_THROWS_AS(game.update(score_and_throw), planned_failure);
+    CHECK(game.state().points == 0);
 }
 
 TEST_CASE("a function that returns a whole value for its delta loses no other key") {

@@ -151,7 +151,7 @@ private:
         return made;
     }
     void update(node& one) {
-        // A forbidden update that has been folded can never be discarded.
+        // A forbidden update that has been folded is accepted in part.
         edit what = random_edit(!is_server(one) && !folds_updates_);
         what.throws = dice_.chance(1, 10);
         const written change{{}, what.mark, true, server_restores_};
@@ -165,6 +165,7 @@ private:
         deltas_[update.mark] = update.delta;
         crdt::merge(all_marks_, update.delta.marks);
         expect(all_marks_.size() == deltas_.size(), "a dot is used twice");
+        crdt::merge(deliverable_, cancelled_notes(update.delta));
         app deliverable = update.delta;
         if (is_forbidden(update.mark)) deliverable.marks = {};
         if (!is_forbidden(update.mark) || is_large(update.delta)) // which may arrive in part
@@ -175,8 +176,10 @@ private:
         one.call({}, [&](app& delta) { one.running->merge(delta = one.known(server_state())); });
     }
     void discard(node& one) {
-        for (const std::string& mark : one.running->refused_marks()) {
-            const auto is_its = [&](const app& news) { return crdt::leq(news, deltas_.at(mark)); };
+        for (const std::string& mark : one.refused_marks()) {
+            const auto is_its = [&](const app& news) {
+                return crdt::leq(news, crdt::join(deltas_.at(mark), cancelled_notes(news)));
+            };
             expect(std::any_of(refusals_.begin(), refusals_.end(), is_its),
                    "an update counts as refused, although the server has not refused it");
             counts_["large updates refused"] += is_large(deltas_.at(mark)) ? 1U : 0U;
@@ -314,7 +317,7 @@ private:
     }
     void sync_and_discard(node& one) {
         for (int rounds = 0; sync(one) != sync_status::done; ++rounds) {
-            for (const std::string& mark : one.running->refused_marks())
+            for (const std::string& mark : one.refused_marks())
                 expect(is_forbidden(mark) || is_large(deltas_.at(mark)),
                        "an update stays refused, although the server would accept it now");
             expect(rounds < 40, "discards do not lead to a sync that is done");
@@ -378,8 +381,8 @@ TEST_CASE("stored documents keep what they acknowledge, and end at the join "
     MESSAGE(seeds.size(), " histories", report);
     for (const char* each :
          {"crashes within a call", "failed writes", "torn writes", "restored folders",
-          "copied folders", "discards", "large updates refused", "sessions that end as partial",
-          "strayed sessions"}) {
+          "copied folders", "discards", "discards of leftovers", "large updates refused",
+          "sessions that end as partial", "strayed sessions"}) {
         CAPTURE(each);
         CHECK(counts[each] >= seeds.size() / 10);
     }

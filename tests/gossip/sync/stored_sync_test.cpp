@@ -132,13 +132,18 @@ TEST_CASE_FIXTURE(scene, "over a quota, the deletion that makes room arrives (ru
     CHECK_FALSE(phone.has_unsent());
 }
 
-TEST_CASE_FIXTURE(scene,
-                  "a sync stops retrying after 64 refusals, and starts anywhere (rule D16)") {
+TEST_CASE_FIXTURE(scene, "a sync stops after 64 refusals, and retries from anywhere (rule D16)") {
     is_closed = true;
     for (int i = 0; i < 150; ++i) put(phone, "locked " + std::to_string(i));
     put(phone, "allowed");
-    sync();
-    REQUIRE(phone.refused().size() == 151);
+    write_on_server("download");
+    for (const std::size_t refused : {64U, 128U, 151U}) {
+        const result all = sync();
+        CHECK(all.status == sync_status::rejected);
+        CHECK(all.round_trips < 90);
+        REQUIRE(phone.refused().size() == refused);
+        CHECK(phone.state().notes.contains("download"));
+    }
 
     refusals = 0;
     const std::size_t writes = place.appends + place.replaces;
@@ -262,27 +267,26 @@ TEST_CASE_FIXTURE(scene, "a large update stays unsent if a later one hid it from
     }
 }
 
-TEST_CASE_FIXTURE(scene, "a refused import does not count against an update (rule D11)") {
+TEST_CASE_FIXTURE(scene, "a refused import is listed, and holds no update back (rule D19)") {
     gossip::document<app> file;
     phone.merge(file.update({2}, &app::notes, writing("locked", "text", 40)));
     put_many(phone, "allowed");
-    auto session = phone.sync();
-    while (const auto request = session.request()) session.receive(post(*request));
-    CHECK(session.status() == sync_status::rejected);
-    CHECK(session.reason().ends_with("no recent updates of this device"));
-    CHECK(phone.refused().empty());
+    CHECK(sync().status == sync_status::rejected);
+    CHECK(on_server().size() == 12);
+    CHECK(phone.refused() == std::vector{file.state()});
+    phone.discard_refused();
+    CHECK(phone.state() == server.state());
 }
 
-TEST_CASE_FIXTURE(scene, "an entry above max_entry is refused, or stays unsent (rule D11)") {
-    const gossip::sync_options small_entries{.max_message = 8192, .max_entry = 2000};
-    phone = open(place, small_entries);
-    server = gossip::document<app>({}, small_entries);
+TEST_CASE_FIXTURE(scene,
+                  "an entry above the server's max_entry is refused until it shrinks (rule D11)") {
+    server = gossip::document<app>({}, {.max_message = 8192, .max_entry = 2000});
     const app pushed = put(phone, "fits a message", std::string(3000, 'x'));
-    put(phone, "fits no message", std::string(30'000, 'x'));
+    const app large = put(phone, "fits no message", std::string(30'000, 'x'));
     put(phone, "small");
     CHECK(sync().status == sync_status::too_large);
     CHECK(on_server().keys() == std::vector<std::string>{"small"});
-    CHECK(phone.refused() == std::vector{pushed});
+    CHECK(phone.refused() == std::vector{pushed, large});
 
     put(phone, "fits a message", "shorter");
     put(phone, "fits no message", "shorter");
@@ -300,7 +304,8 @@ TEST_CASE_FIXTURE(scene, "a server with lower limits gets everything, and refuse
     CHECK_FALSE(phone.has_unsent());
 }
 
-TEST_CASE_FIXTURE(scene, "updates that a compaction has folded arrive, and are never discarded") {
+TEST_CASE_FIXTURE(
+    scene, "updates that a compaction has folded arrive, unless they were tried and discarded") {
     gossip::detail::document_setup setup(next_seed());
     setup.min_log = setup.max_outbox = 1000;
     phone = document(memory_backend{&place}, setup, options);
@@ -308,7 +313,7 @@ TEST_CASE_FIXTURE(scene, "updates that a compaction has folded arrive, and are n
     is_closed = true;
     CHECK(sync().status == sync_status::rejected);
     phone.discard_refused();
-    CHECK(phone.state().notes.contains("note 0"));
+    CHECK(phone.state().notes.size() == 200 - 64);
     CHECK(phone.has_unsent());
 
     is_closed = false;
@@ -356,6 +361,27 @@ TEST_CASE_FIXTURE(scene, "what an older server takes in part stays unsent, and i
     CHECK(sync().status == sync_status::done);
     CHECK(server.state() == phone.state());
     CHECK_FALSE(phone.has_unsent());
+}
+
+TEST_CASE_FIXTURE(scene, "a large update removes nothing if the server cannot read its values") {
+    write_on_server("old");
+    sync();
+    phone.update([](gossip::changes<app>& change) {
+        change(&app::notes, [](note_map& all, auto id) { return all.erase(id, "old"); });
+        change(&app::notes, writing("new", std::string(1000, 'x'), 12));
+    });
+    sync_through(phone, [&](const bytes& request) {
+        gossip::detail::sync_request sent;
+        gossip::detail::sync_reply reply;
+        gossip::detail::decode_sync_message(request, sent);
+        if (sent.exchange.delta.size() < 1000) return post(request);
+        reply.request = wire::content_hash64(request);
+        reply.step = sent.step;
+        reply.outcome = gossip::detail::sync_outcome::unknown_values;
+        return gossip::detail::encode_sync_message(reply);
+    });
+    CHECK(on_server().contains("old"));
+    CHECK(phone.has_unsent());
 }
 
 TEST_CASE_FIXTURE(scene, "an older app learns that a newer server has its large update") {

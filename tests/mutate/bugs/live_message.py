@@ -8,7 +8,7 @@ PORT = "sync/typed_port"
 STATE = "state/indexed_state"
 
 BUGS: dict[str, list[Edit]] = {
-    "any_length": instead(ADMISSION, "bytes > sync_sizes::max_piece / 2", "bytes > 2000"),
+    "any_length": instead(ADMISSION, "bytes <= sync_sizes::max_piece / 2", "bytes <= 2000"),
     "any_max_entry": instead(ADMISSION, "64 * bytes", "std::size_t{0}"),
     "any_nesting": instead(PORT, "nesting > options_.max_nesting", "false"),
     "concurrent_values": instead(PORT, "each.now == version", "true"),

@@ -19,7 +19,7 @@ BUGS: dict[str, list[Edit]] = {
         f"if (server_dots_ && outcome_ == sync_outcome::ok) {CUT}",
     ),
     "Y4_cancellations_early": before(
-        "client", "upload next = pop(uploads_);", "body.cancelled = pop(cancelled_);"
+        "client", "body.delta = pop(uploads_);", "body.cancelled = pop(cancelled_);"
     ),
     "Y4_never_sent": unless("client", "request.exchange.cancelled = pop(cancelled_);"),
     "Y4_never_asked": unless("client", "request.exchange.dots = pop(unseen_);"),

@@ -25,10 +25,11 @@ struct update_range {
     bool covers(const update_range& other) const {
         return first <= other.first && other.last <= last;
     }
+    friend bool operator==(const update_range&, const update_range&) = default;
 };
 
 /// A local update that no server has accepted. An entry without a delta stands for old updates that
-/// have been folded into the snapshot. Those cannot be undone, so they are never refused.
+/// have been folded into the snapshot.
 struct unsent_update {
     update_range numbers;
     std::size_t offset = 0; ///< of its delta in the record
@@ -37,6 +38,13 @@ struct unsent_update {
 
     bool is_folded() const { return size == 0; }
     bool is_refused() const { return status == update_status::refused; }
+    /// Whether it can be undone. The *base* is the state without all such updates.
+    bool is_apart() const { return !is_folded() && status != update_status::partial; }
+    /// Whether it holds the leftovers that a server has refused. It has two numbers then, and
+    /// counts as older than all other updates.
+    bool is_remainder() const { return !is_folded() && numbers.first < numbers.last; }
+    /// If not, it is delivered with the leftovers.
+    bool is_pushed() const { return is_apart() && !is_remainder(); }
 };
 
 /// The unsent updates of a stored_document.
@@ -45,6 +53,7 @@ struct unsent_update {
 class document_outbox {
 public:
     using updates = std::span<const unsent_update>;
+    using property = bool (unsent_update::*)() const;
 
     updates all() const { return {updates_.data(), updates_.size()}; }
     bool empty() const { return updates_.empty(); }
@@ -55,13 +64,22 @@ public:
         const auto* begin = std::partition_point(updates_.begin(), updates_.end(), is_before);
         return {begin, std::partition_point(begin, updates_.end(), is_within)};
     }
-    bool has_refused() const {
-        const auto is_refused = [](const unsent_update& each) { return each.is_refused(); };
-        return std::any_of(updates_.begin(), updates_.end(), is_refused);
+    /// The first that has a property; null if none has.
+    const unsent_update* first(property holds) const {
+        for (const unsent_update& each : updates_)
+            if ((each.*holds)()) return &each;
+        return nullptr;
     }
-    bool has_delta_of(std::uint64_t number) const {
+    bool has(property holds) const { return first(holds) != nullptr; }
+    /// The one with this last number, if it has its delta; else null.
+    const unsent_update* find(std::uint64_t number) const {
         const updates found = within({number, number});
-        return !found.empty() && !found.front().is_folded();
+        return found.empty() || found.front().is_folded() ? nullptr : &found.front();
+    }
+    /// Whether any is older than the pushed update with this number.
+    bool has_older_than(std::uint64_t number) const {
+        if (!empty() && updates_.front().numbers.last < number) return true;
+        return has(&unsent_update::is_remainder);
     }
 
     /// After this call, the next add() does not allocate.
@@ -82,11 +100,8 @@ public:
             if (!each.is_folded()) updates_[index_of(each)].status = status;
     }
 
-    document_outbox without_refused() const {
-        document_outbox rest = *this;
-        rest.updates_.erase_if([](const unsent_update& each) { return each.is_refused(); });
-        return rest;
-    }
+    document_outbox only(property holds) const { return filtered(holds, true); }
+    document_outbox without(property holds) const { return filtered(holds, false); }
     /// Keeps the deltas of refused updates, and those of the newest `max_bytes`. One entry takes
     /// the place of the others.
     document_outbox with_old_ones_folded(std::size_t max_bytes) const {
@@ -108,6 +123,12 @@ public:
     }
 
 private:
+    document_outbox filtered(property holds, bool wanted) const {
+        document_outbox rest;
+        for (const unsent_update& each : updates_)
+            if ((each.*holds)() == wanted) rest.add(each);
+        return rest;
+    }
     std::size_t index_of(const unsent_update& update) const {
         return static_cast<std::size_t>(&update - updates_.data());
     }

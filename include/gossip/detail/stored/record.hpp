@@ -2,12 +2,14 @@
 #pragma once
 
 #include "../../../containers/function_ref.hpp"
+#include "../../../containers/search_tree.hpp"
 #include "../../../storage/detail/shared/scan_log.hpp"
 #include "../../document_damaged.hpp"
 #include "entry.hpp"
 #include "outbox.hpp"
 #include "salvage.hpp"
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <span>
@@ -26,6 +28,8 @@ class document_record {
 public:
     using bytes_view = std::span<const std::byte>;
     using kind = document_entry::kind;
+    /// By the last number of their update.
+    using changed_deltas = containers::tree_map<std::uint64_t, std::vector<std::byte>>;
 
     /// The record of an empty document.
     explicit document_record(std::uint32_t hash_key) : hash_key_(hash_key) {
@@ -114,10 +118,10 @@ public:
         snapshot_size_ += bytes_.size() - size_before;
     }
 
-    /// A record that is only a snapshot. It has `value`, and the updates of this record that `kept`
-    /// lists.
-    document_record rewritten(bytes_view value, const document_outbox& kept,
-                              std::uint64_t token) const {
+    /// A record that is only a snapshot. It has `value`, and the updates that `kept` lists. Their
+    /// deltas are those of this record, unless `changed` has others.
+    document_record rewritten(bytes_view value, const document_outbox& kept, std::uint64_t token,
+                              const changed_deltas& changed = {}) const {
         std::uint64_t entries = servers().empty() ? 2 : 3;
         for (const unsent_update& each : kept.all())
             entries += each.status == update_status::pending ? 1 : 2;
@@ -128,11 +132,14 @@ public:
         if (!servers().empty()) result.add(document_entry::of_servers(token, servers()));
         result.add({.what = kind::merged, .payload = value});
         for (const unsent_update& each : kept.all()) {
-            result.add({kind::update, each.numbers, token, delta_of(each)});
+            const auto found = changed.find(each.numbers.last);
+            const bytes_view delta = found == changed.end() ? delta_of(each) : found->second;
+            result.add({kind::update, each.numbers, token, delta});
             if (each.status != update_status::pending) result.add(mark(each.numbers, each.status));
         }
         result.snapshot_size_ = result.bytes_.size();
-        result.last_number_ = last_number_; // running sessions refer to updates by number
+        // Running sessions refer to updates by number.
+        result.last_number_ = (std::max)(result.last_number_, last_number_);
         return result;
     }
 

@@ -4,10 +4,10 @@
 #include "../../../crdt/kept_fields.hpp"
 #include "../../../wire/codec.hpp"
 #include "../own_bytes.hpp"
+#include "store_port.hpp"
 
 #include <cstddef>
 #include <span>
-#include <utility>
 #include <vector>
 
 namespace joinery::gossip::detail {
@@ -16,8 +16,6 @@ namespace joinery::gossip::detail {
 /// program know. Without such fields, its bytes are those of wire::encode.
 template <class State>
 struct stored_value {
-    static constexpr std::size_t header_size = 7; ///< of a frame; the nested form follows
-
     State state{};
     crdt::kept_fields kept;
 
@@ -41,17 +39,9 @@ struct stored_value {
     static std::vector<std::byte> encode(const State& state, const crdt::kept_fields& kept) {
         const std::vector<std::byte> any_frame = wire::encode(State{});
         wire::writer w;
-        w.raw(std::span(any_frame).first(header_size));
+        w.raw(std::span(any_frame).first(value_header_size));
         kept.write_state(w, state);
         return w.take();
-    }
-
-    void merge(stored_value&& other) {
-        if (crdt::is_bottom(state))
-            state = std::move(other.state);
-        else
-            crdt::merge(state, other.state);
-        kept.merge(other.kept);
     }
 };
 

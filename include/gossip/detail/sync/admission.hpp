@@ -30,16 +30,35 @@ public:
         return news;
     }
 
+    /// Whether a delta of so many bytes needs check_alone(). Each level of nesting takes a byte.
+    static bool may_exceed_limits(const sync_options& options, std::size_t bytes) {
+        return bytes > options.max_nesting || !is_far_below_limits(options, bytes);
+    }
+    /// Why a server with these limits refuses an entry of the delta, whatever it holds; else ok.
+    static sync_outcome check_alone(const sync_port& port, const sync_part& delta,
+                                    std::size_t bytes) {
+        const sync_options& options = port.options();
+        if (delta.nesting() > options.max_nesting) return sync_outcome::key_too_long;
+        try {
+            check_dots(delta, sync_direction::upload);
+            if (!is_small_entry(options, bytes)) check_entries(port, delta, delta.ids());
+            return sync_outcome::ok;
+        } catch (const sync_refusal& refusal) {
+            return refusal.outcome;
+        }
+    }
+
 private:
     /// Whether no key, range of dots or entry of a delta of so many bytes can be too large.
     static bool is_far_below_limits(const sync_options& options, std::size_t bytes) {
-        if (bytes > sync_sizes::max_piece / 2) return false;
         // Cut out on its own, an entry can take more than it did in the delta.
-        const std::size_t most_bytes = 64 * bytes;
-        const std::size_t most_memory = 1024 * most_bytes;
+        return bytes <= sync_sizes::max_piece / 2 && is_small_entry(options, 64 * bytes);
+    }
+    /// Whether an entry of so many bytes is sure to decode within the limits.
+    static bool is_small_entry(const sync_options& options, std::size_t bytes) {
         const wire::limits& limits = options.limits;
-        return most_bytes <= (std::min)({options.max_entry, limits.max_bytes, limits.max_items}) &&
-               most_memory <= limits.max_memory;
+        return bytes <= (std::min)({options.max_entry, limits.max_bytes, limits.max_items}) &&
+               bytes <= limits.max_memory / 1024;
     }
 
     static sync_part::pointer checked_news(const sync_port& port, const sync_part& delta) {

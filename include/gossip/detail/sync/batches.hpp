@@ -14,6 +14,18 @@ namespace joinery::gossip::detail {
 
 enum class sync_direction : std::uint8_t { upload, download };
 
+/// Refuses dots whose keys are so long that no page of a context has room for them.
+inline void check_dots(const sync_part& delta, sync_direction direction) {
+    // The numbers of a piece can still grow on the server, and it must be able to pass that on.
+    const std::size_t margin = direction == sync_direction::upload ? 64 : 0;
+    const std::size_t max_piece = sync_sizes::max_piece - margin;
+    const sync_part::pointer dots = delta.dots();
+    if (dots->bytes() <= max_piece) return;
+    dots->split(max_piece, [&](sync_part::pointer piece) {
+        if (piece->bytes() > max_piece) throw sync_refusal{sync_outcome::key_too_long};
+    });
+}
+
 /// The ids of a delta's entries. Refuses what would cost far more than the bytes that it came in:
 /// the index keeps a key once for each entry below it, the pieces of a context repeat their keys,
 /// and each element of a sequence is compared along its whole path.
@@ -27,12 +39,7 @@ inline std::vector<crdt::entry_id> checked_ids(const sync_port& port, const sync
         room -= each.key_bytes;
         ids.push_back(each.id);
     });
-    // The numbers of a piece can still grow on the server, and it must be able to pass that on.
-    const std::size_t margin = direction == sync_direction::upload ? 64 : 0;
-    const std::size_t max_piece = sync_sizes::max_piece - margin;
-    delta.dots()->split(max_piece, [&](sync_part::pointer piece) {
-        if (piece->bytes() > max_piece) throw sync_refusal{sync_outcome::key_too_long};
-    });
+    check_dots(delta, direction);
     return ids;
 }
 

@@ -29,6 +29,14 @@ enum class sync_outcome : std::uint8_t {
     interrupted,
 };
 
+/// Whether a server has merged what it could read of a delta.
+constexpr bool is_taken(sync_outcome said) { return said <= sync_outcome::unknown_values; }
+/// Whether a server that has read a delta has refused it.
+constexpr bool is_refusal(sync_outcome said) {
+    return !is_taken(said) && said <= sync_outcome::rejected &&
+           said != sync_outcome::message_too_large;
+}
+
 struct sync_meaning {
     sync_status status;
     std::string_view reason;

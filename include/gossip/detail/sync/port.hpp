@@ -2,6 +2,7 @@
 #pragma once
 
 #include "../../../containers/function_ref.hpp"
+#include "../../../crdt/detail/shared/delta_effects.hpp"
 #include "../../../merkle/index.hpp"
 #include "../../sync_options.hpp"
 #include "messages.hpp"
@@ -33,6 +34,7 @@ public:
 
     virtual bool is_bottom() const = 0;
     virtual bool may_have_dots() const = 0;
+    virtual bool removes() const = 0;
     virtual std::size_t bytes() const = 0;
     virtual sync_blob encode() const = 0;
     virtual void merge(const sync_part& other) = 0;
@@ -43,6 +45,18 @@ public:
     virtual pointer held(id_span ids) const = 0;
     virtual void split(std::size_t room, containers::function_ref<void(pointer)> f) const = 0;
     virtual void for_each_entry(containers::function_ref<void(const entry&)> f) const = 0;
+    /// See crdt/detail/shared/delta_effects.hpp.
+    virtual crdt::detail::tree_edits tree_edits() const = 0;
+    virtual std::vector<crdt::entry_id> overwritable_ids() const = 0;
+    virtual std::vector<crdt::entry_id> tombstone_ids() const = 0;
+    virtual std::size_t nesting() const = 0;
+
+    std::vector<crdt::entry_id> ids() const {
+        std::vector<crdt::entry_id> all;
+        for_each_entry([&](const entry& each) { all.push_back(each.id); });
+        return all;
+    }
+    bool is_within(const sync_part& other) const { return without(other)->is_bottom(); }
 };
 
 using sync_accept = containers::function_ref<bool(const sync_part& news)>;
@@ -66,6 +80,12 @@ public:
     /// Null for an unknown field.
     virtual const merkle::keyed_index* index(std::uint32_t field) const = 0;
 
+    virtual bool has_trees() const = 0;
+    /// Counts the merges that have changed the state.
+    virtual std::uint64_t merges() const = 0;
+    /// Another document with the same options, whose state is `value`.
+    virtual std::unique_ptr<sync_port> port_of(part value) const = 0;
+
     virtual part bottom() const = 0;
     virtual part context() const = 0;
     virtual part context_of(std::uint32_t field) const = 0;
@@ -75,12 +95,19 @@ public:
     virtual part cancelled_among(const sync_part& dots) const = 0;
     /// Whether the delta has an entry under each id, and the document has just that one there.
     virtual bool has_just(const sync_part& delta, id_span ids) const = 0;
+    /// The entries that a merge of the delta would change. An id can come more than once.
+    virtual std::vector<crdt::entry_id> changed_by(const sync_part& delta) const = 0;
     virtual part news_in(const sync_part& delta) const = 0;
     /// The same if a merge would change each entry of the delta into just what the delta has of it,
     /// and the delta keeps to max_nesting; else null. Quadratic in the number of its entries.
     virtual part news_if_replacing(const sync_part& delta) const = 0;
     virtual void merge(part delta) = 0;
 
+    /// The entries under the ids, whatever the work.
+    part fragment(id_span ids) const {
+        std::size_t steps = 0;
+        return ids.empty() ? bottom() : entries(ids, steps);
+    }
     sync_sizes sizes() const {
         return sync_sizes{}.common_with({options().max_message, options().max_entry});
     }

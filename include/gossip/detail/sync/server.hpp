@@ -16,25 +16,31 @@ namespace joinery::gossip::detail {
 
 /// Answers the requests of any number of clients.
 ///
-/// State      only caches: the size of the context, and its pages if it has several.
+/// State      nothing about any client. It caches the size of the context, and its pages.
 /// Invariant  the merge comes last, after all that can refuse a request.
 /// Cost       see "Bounds" in docs/internals/sync-protocol.md.
 class sync_server {
 public:
-    std::vector<std::byte> answer(sync_port& port, bytes_view bytes, sync_accept accept) {
+    /// With `shows_all`, accept gets the whole delta of a write, even if nothing in it is new.
+    std::vector<std::byte> answer(sync_port& port, bytes_view bytes, sync_accept accept,
+                                  bool shows_all = false) {
         sync_reply reply;
-        sync_part::pointer news;
-        sync_outcome failure = sync_guarded([&] { news = serve(port, bytes, reply); });
-        if (news && !accept(*news))
+        write admitted;
+        sync_outcome failure = sync_guarded([&] { admitted = serve(port, bytes, reply); });
+        const sync_part::pointer& shown = shows_all ? admitted.delta : admitted.news;
+        if (shown && !accept(*shown))
             reply.outcome = sync_outcome::rejected;
-        else if (news)
-            failure = sync_guarded([&] { port.merge(std::move(news)); });
+        else if (admitted.news)
+            failure = sync_guarded([&] { port.merge(std::move(admitted.news)); });
         if (failure != sync_outcome::ok) {
             reply.outcome = failure;
             reply.step = sync_step::none;
         }
         return encode_sync_message(reply);
     }
+
+    /// Whether any client has begun a comparison.
+    bool has_greeted() const { return has_greeted_; }
 
     /// Whether answer() would name the document's id in its reply to these bytes.
     static bool asks_for_id(const sync_port& port, bytes_view bytes) {
@@ -47,6 +53,10 @@ public:
     }
 
 private:
+    /// What a request asks to merge, and what of that is new. Each is null if it is nothing.
+    struct write {
+        sync_part::pointer delta, news;
+    };
     /// One request, on its way to a reply.
     struct call {
         const sync_port& port;
@@ -70,8 +80,8 @@ private:
         }
     };
 
-    /// Fills the reply, and returns what is to be merged, if anything.
-    sync_part::pointer serve(const sync_port& port, bytes_view bytes, sync_reply& reply) {
+    /// Fills the reply.
+    write serve(const sync_port& port, bytes_view bytes, sync_reply& reply) {
         if (bytes.size() > port.sizes().longest_message())
             throw sync_refusal{sync_outcome::message_too_large};
         if (!has_sync_checksum<sync_request>(bytes)) throw sync_refusal{sync_outcome::malformed};
@@ -82,8 +92,8 @@ private:
                            reply};
         reply.step = request.step;
         switch (request.step) {
-            case sync_step::hello: greet(current); return nullptr;
-            case sync_step::compare: compare(current); return nullptr;
+            case sync_step::hello: greet(current); return {};
+            case sync_step::compare: compare(current); return {};
             case sync_step::exchange: fetch(current); return admit(current);
             case sync_step::none: break;
         }
@@ -114,6 +124,7 @@ private:
     }
 
     void greet(const call& current) {
+        has_greeted_ = true;
         const auto& [fingerprint, cursor] = current.request.hello;
         if (cursor.empty() && fingerprint == current.port.fingerprint()) {
             current.reply.step = sync_step::none;
@@ -211,21 +222,25 @@ private:
     }
 
     // A write that is refused leaves the rest of the reply, so the client can still download.
-    sync_part::pointer admit(const call& current) {
+    write admit(const call& current) {
         const auto& sent = current.request.exchange;
-        const sync_part::pointer delta = current.decode_entries(sent.delta);
+        sync_part::pointer delta = current.decode_entries(sent.delta);
         if (!sent.cancelled.empty()) {
             const sync_part::pointer cancelled = current.decode_dots(sent.cancelled);
             if (current.reply.outcome == sync_outcome::ok) delta->merge(*cancelled->dots());
         }
         const std::size_t bytes = sent.delta.size() + sent.cancelled.size();
-        sync_part::pointer news;
-        current.note(sync_guarded([&] { news = admission_.admit(current.port, *delta, bytes); }));
-        return news;
+        write admitted;
+        current.note(sync_guarded([&] {
+            admitted.news = admission_.admit(current.port, *delta, bytes);
+            if (admitted.news || !delta->is_bottom()) admitted.delta = std::move(delta);
+        }));
+        return admitted;
     }
 
     sync_admission admission_;
     dot_pages context_;
+    bool has_greeted_ = false;
 };
 
 } // namespace joinery::gossip::detail

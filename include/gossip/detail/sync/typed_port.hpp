@@ -41,6 +41,7 @@ public:
 
     bool is_bottom() const override { return detail::is_unwritten(value_); }
     bool may_have_dots() const override { return detail::may_have_dots(value_); }
+    bool removes() const override { return crdt::removes(value_); }
     std::size_t bytes() const override { return wire::encoded_size(value_); }
     sync_blob encode() const override {
         return is_bottom() ? sync_blob{} : sync_blob{wire::encode_nested(value_)};
@@ -67,6 +68,16 @@ public:
         std::uint32_t nesting = 0;
         crdt::for_each_entry(value_, key_measurer{f, {.nesting = &nesting}}, path_);
     }
+    crdt::detail::tree_edits tree_edits() const override {
+        return crdt::detail::tree_edits_of(value_, path_);
+    }
+    std::vector<crdt::entry_id> overwritable_ids() const override {
+        return crdt::detail::overwritable_entries(value_, path_);
+    }
+    std::vector<crdt::entry_id> tombstone_ids() const override {
+        return crdt::detail::tombstone_entries(value_, path_);
+    }
+    std::size_t nesting() const override { return crdt::detail::deepest_nesting(value_); }
 
 private:
     struct key_measurer {
@@ -136,6 +147,17 @@ public:
         return local.update(self, false, f, nothing_more, thrown).delta;
     }
 
+    /// True if the state grew.
+    bool merge(const State& other) {
+        crdt::report found;
+        return counted(local.merge(other, found).grew);
+    }
+    /// Precondition: the state is bottom. Some types merge much more slowly than they move.
+    void start_with(State first) {
+        local.assign(std::move(first));
+        counted(true);
+    }
+
     const sync_options& options() const override { return options_; }
     sync_identity identity() const override {
         sync_identity result{.hash_key = hash_key_};
@@ -149,6 +171,13 @@ public:
     const std::vector<std::uint32_t>& fields() const override { return local.fields(); }
     const merkle::keyed_index* index(std::uint32_t field) const override {
         return local.index(field);
+    }
+
+    bool has_trees() const override { return crdt::detail::has_trees<State>(); }
+    std::uint64_t merges() const override { return merges_; }
+    std::unique_ptr<sync_port> port_of(part value) const override {
+        return std::unique_ptr<sync_port>(
+            new typed_sync_port(std::move(typed::value_of(*value)), options_));
     }
 
     part bottom() const override { return typed::make_bottom(local.path()); }
@@ -181,6 +210,12 @@ public:
         const crdt::id_set wanted({ids.begin(), ids.end()});
         return local.count_equal(typed::value_of(delta), wanted) == wanted.size();
     }
+    std::vector<crdt::entry_id> changed_by(const sync_part& delta) const override {
+        std::vector<crdt::entry_id> ids;
+        for (const auto& each : local.foresee(typed::value_of(delta)).changes)
+            ids.push_back(each.id);
+        return ids;
+    }
     part news_in(const sync_part& delta) const override {
         return typed::difference(typed::value_of(delta), local.state(), local.path());
     }
@@ -188,7 +223,7 @@ public:
         crdt::report found;
         State& spent = typed::value_of(*delta);
         const auto& foreseen = static_cast<const typed&>(*delta).foreseen;
-        local.merge(spent, found, {}, &spent, foreseen ? &*foreseen : nullptr);
+        counted(local.merge(spent, found, {}, &spent, foreseen ? &*foreseen : nullptr).grew);
     }
 
 private:
@@ -204,6 +239,10 @@ private:
         return name == "struct" ? 0 : wire::detail::kind_named<State>(name);
     }
 
+    bool counted(bool grew) {
+        merges_ += grew ? 1 : 0;
+        return grew;
+    }
     part wrap(State&& value) const { return typed::make(std::move(value), local.path()); }
 
     decoded read(bytes_view bytes, const wire::limits& limits) const override {
@@ -223,6 +262,7 @@ private:
 
     sync_options options_;
     std::uint32_t hash_key_;
+    std::uint64_t merges_ = 0;
 };
 
 } // namespace joinery::gossip::detail
