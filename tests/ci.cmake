@@ -37,7 +37,7 @@ set(sampled_tests
   crdt/tree_model crdt/undo_schedules
   # a schedule each of engine, replica, stored document and sync
   gossip/busy_schedules gossip/replica_runs gossip/stored_schedules
-  gossip/sync_schedules)
+  gossip/refusal_schedules gossip/sync_schedules)
 
 # joinery_is_short(<variable> <module>/<name>): whether the sanitizers run all its cases. Those that
 # modules.cmake keeps from the sanitizers count as long.
