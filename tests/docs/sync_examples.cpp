@@ -71,9 +71,11 @@ struct surroundings : docs_test::own_folder {
         saved_id = server_id;
     }
     void tell_user(const std::string& key) { refusals_told += key == "rules" ? 1 : 0; }
-    void send_live(const bytes& live) {
-        CHECK(gossip::reply_status(post(live)) == gossip::sync_status::done);
+    bytes send_live(const bytes& live) {
+        bytes reply = post(live);
+        CHECK(gossip::reply_status(reply) == gossip::sync_status::done);
         send_to_other_clients(live);
+        return reply;
     }
     void send_to_other_clients(const bytes& live) { laptop.answer(live); }
 };
