@@ -89,7 +89,10 @@ private:
             all->merge(*state.cancelled_among(*asked));
             return all;
         };
-        part lacking = cut_from(store.port())->without(*found.remote);
+        const auto without_remote = [&](part all) {
+            return found.remote->is_bottom() ? std::move(all) : all->without(*found.remote);
+        };
+        part lacking = without_remote(cut_from(store.port()));
         const document_outbox pushed = store.outbox().only(&unsent_update::is_pushed);
         if (pushed.empty() || (covered_.updates.empty() && lacking->is_bottom())) return lacking;
         record_values& values = store.values();
@@ -104,7 +107,7 @@ private:
         asked->merge(*remainder->dots());
         lacking = cut_from(values.base());
         lacking->merge(*remainder);
-        return lacking->without(*found.remote);
+        return without_remote(std::move(lacking));
     }
 
     void begin_entries(store_core& store) {

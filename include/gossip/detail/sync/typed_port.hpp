@@ -211,6 +211,7 @@ public:
         return local.count_equal(typed::value_of(delta), wanted) == wanted.size();
     }
     std::vector<crdt::entry_id> changed_by(const sync_part& delta) const override {
+        if (detail::is_unwritten(local.state())) return delta.ids();
         std::vector<crdt::entry_id> ids;
         for (const auto& each : local.foresee(typed::value_of(delta)).changes)
             ids.push_back(each.id);
