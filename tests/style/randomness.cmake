@@ -7,7 +7,7 @@ list(TRANSFORM patterns PREPEND "${SOURCE}/")
 file(GLOB_RECURSE sources RELATIVE "${SOURCE}" ${patterns})
 list(REMOVE_ITEM sources include/wire/random_seed.hpp)
 # A stored_document takes a std::random_device as an argument, but never calls it.
-list(REMOVE_ITEM sources include/gossip/stored_document.hpp include/gossip/detail/stored/store.hpp)
+list(REMOVE_ITEM sources include/gossip/stored_document.hpp include/gossip/detail/stored/store_core.hpp)
 foreach(source IN LISTS sources ITEMS README.md)
   file(STRINGS "${SOURCE}/${source}" uses REGEX "getentropy|random_device")
   if(uses)

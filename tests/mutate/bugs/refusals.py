@@ -10,15 +10,15 @@ BUGS: dict[str, list[Edit]] = {
         "stored_client", "store.may_need_leftovers()", "false"
     ),
     "D9_parent_not_needed": unless("prerequisites", "require(parent);"),
-    "D9_move_away_not_needed": unless("prerequisites", "needed.push_back(mover->numbers.last);"),
+    "D9_move_away_not_needed": unless("unsent_nodes", "movers.push_back(mover->numbers.last);"),
     "D9_live_message_goes_alone": instead("live_messages", "port.has_trees()", "false"),
-    "D9_needs_do_not_count_as_refused": unless(
-        "prerequisites", "result.set_status(each.numbers, update_status::refused);"
+    "D9_needs_do_not_count_as_refused": instead(
+        "prerequisites", "std::ranges::none_of(needed, is_refused)", "true"
     ),
     "D10_push_inherits_nothing": unless(
         "store_core", "added.inherited = inheritance_.inherited_by(delta, number, values_);"
     ),
-    "D10_rewrite_inherits_nothing": unless("store_core", "f(each, std::move(inherited));"),
+    "D10_rewrite_inherits_nothing": unless("record_rewriter", "f(each, *inherited);"),
     "D11_children_pass_a_refused_parent": unless(
         "upload_queue", "refuse_below({&refused_.back(), 1});"
     ),
@@ -32,10 +32,10 @@ BUGS: dict[str, list[Edit]] = {
         "salvage", "const bool is_surely_own =", "if (each.begin != 0) continue;"
     ),
     "D19_refused_leftovers_are_not_listed": instead(
-        "store_core", "!result.remainder->is_bottom()", "false"
+        "record_rewriter", "!result.remainder->is_bottom()", "false"
     ),
     "D19_remainder_stays_in_the_snapshot": unless(
-        "store_core", "snapshot.state = snapshot.state->without(*result.remainder);"
+        "record_rewriter", "snapshot.state = snapshot.state->without(*result.remainder);"
     ),
     "D20_overwrite_counts_as_sent": instead(
         "live_messages", "store.overwrites_unsent(*update)", "false"

@@ -26,14 +26,14 @@ BUGS: dict[str, list[Edit]] = {
         "id_cache", "wire::mix(wire::mix(nonce, id.value), born)", "id.value"
     ),
     "D5_token_survives_a_discard": [
-        ("store_core", "no_token, heirs)", "BUG ? record().token() : no_token, heirs)")
+        ("record_rewriter", "no_token, heirs)", "BUG ? present_.token() : no_token, heirs)")
     ],
     "D5_id_survives_a_failed_cache": unless("store_core", "if (!token) self_ = new_id();"),
     "D6_append_after_an_earlier_run": before(
         "log", KEEP_TORN, "may_append_ = true; born_ = stored.born;"
     ),
     "D7_snapshot_has_unsent_updates": [
-        ("store_core", "outbox().empty() ? typed_.encode_state", "BUG || @")
+        ("record_rewriter", "outbox().empty() ? typed_.encode_state", "BUG || @")
     ],
     "D7_unknown_fields_dropped": unless("store_port", "kept.merge(other.kept);"),
     "D8_late_reply_taken": instead(

@@ -144,7 +144,7 @@ private:
         const unsent_update* const remainder = store.outbox().first(&unsent_update::is_remainder);
         const bool is_outdated =
             remainder != nullptr && covered_.updates.find(remainder->numbers.last) == nullptr;
-        store_core::leftovers_result result{store.port().bottom(), store.port().bottom()};
+        leftovers_result result{store.port().bottom(), store.port().bottom()};
         if (entries_) {
             // What was not tried is not refused, unless it has been before.
             entries_->refuse_below(untried_of_remainder());

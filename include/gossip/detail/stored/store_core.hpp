@@ -10,11 +10,13 @@
 #include "inheritance.hpp"
 #include "log.hpp"
 #include "prerequisites.hpp"
+#include "record_rewriter.hpp"
 #include "record_values.hpp"
 
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <random>
 #include <utility>
 #include <vector>
@@ -190,35 +192,19 @@ public:
             append(document_record::mark(numbers, status), folding::never);
     }
 
-    struct leftovers_result {
-        part remainder;                 ///< what the server has refused; may be bottom
-        part replaced;                  ///< what it holds in the place of that
-        document_outbox delivered = {}; ///< the updates of which it has all the rest
-        std::uint64_t tree_imports = 0; ///< how many of those it has got likewise
-    };
     /// The remainder takes the place of an earlier one.
     void settle_leftovers(const leftovers_result& result) {
         if (is_present_remainder(*result.remainder))
             mark_delivered(result);
         else
-            rewrite_leftovers(result);
+            replace(rewriter().with_leftovers_settled(result));
         delivered_tree_imports_ = (std::max)(delivered_tree_imports_, result.tree_imports);
     }
 
     void discard_refused() {
         port();
         if (!outbox().has(&unsent_update::is_refused)) return;
-        const document_outbox all = judged();
-        document_record::changed_deltas heirs;
-        for_each_heir(all, [&](const unsent_update& update, part inherited) {
-            const record_value value = values_.value_of(update);
-            if (!value.kept.empty()) return; // only its stored bytes can be pushed
-            value.state->merge(*inherited);
-            heirs[update.numbers.last] = typed_.encode(*value.state, {});
-        });
-        constexpr std::uint64_t no_token = 0; // the record loses dots of the id (D5)
-        replace(record().rewritten(encoded(values_.join_without(outbox())),
-                                   all.without(&unsent_update::is_refused), no_token, heirs));
+        replace(rewriter().without_refused());
         ++generation_;
         reload();
     }
@@ -272,9 +258,6 @@ private:
         putter{w}.part(ids);
         return w.take();
     }
-    std::vector<std::byte> encoded(const record_value& value) const {
-        return typed_.encode(*value.state, value.kept);
-    }
 
     // Writing
 
@@ -308,9 +291,7 @@ private:
         const std::size_t max_log = log_.may_append() ? (std::max)(snapshot, setup_.min_log) : 0;
         if (log <= max_log) return;
         if (may_fold == folding::if_due && fold_if_due()) return;
-        const std::vector<std::byte> value =
-            outbox().empty() ? typed_.encode_state(kept_) : encoded(values_.join_without(outbox()));
-        log_.replace(record().rewritten(value, outbox(), record().token()));
+        log_.replace(rewriter().compacted(kept_));
         prerequisites_ = {}; // it keeps the numbers of sent updates
     }
     /// Compacts the record and returns true, if the outbox has outgrown its room.
@@ -319,41 +300,13 @@ private:
         // A folded update can be accepted in part, so none is folded while most hold live data.
         const std::size_t room =
             (std::max)(setup_.max_outbox, typed_.state_bytes() / 100 * setup_.outbox_percent);
-        const auto folds_any = [&](const document_outbox& folded) {
-            const auto is_lost = [&](const unsent_update& each) {
-                return !each.is_folded() && folded.find(each.numbers.last) == nullptr;
-            };
-            return std::ranges::any_of(outbox().all(), is_lost);
-        };
-        if (!folds_any(outbox().with_old_ones_folded(room))) return false;
-        const document_outbox all = judged();
-        const document_outbox kept = all.with_old_ones_folded(room);
-        if (!folds_any(kept)) return false;
-
-        record_value snapshot = values_.join_without(kept);
-        for_each_heir(all, [&](const unsent_update& update, part inherited) {
-            if (kept.find(update.numbers.last) == nullptr) snapshot.state->merge(*inherited);
-        });
-        replace(record().rewritten(encoded(snapshot), kept, record().token()));
+        std::optional<document_record> next = rewriter().folded(room);
+        if (!next) return false;
+        replace(std::move(*next));
         ++generation_;
         return true;
     }
-
-    /// Calls f(update, what it inherits) for each pending update that overwrites a refused one.
-    void for_each_heir(const document_outbox& all,
-                       function_ref<void(const unsent_update&, part)> f) {
-        const document_outbox refused = all.only(&unsent_update::is_refused);
-        if (refused.empty()) return;
-        const part refused_dots = values_.join_of(refused.all())->dots();
-        for (const unsent_update& each : all.all()) {
-            if (!each.is_pushed() || each.is_refused()) continue;
-            const part delta = values_.delta_of(each);
-            const part dots = delta->dots();
-            if (dots->is_within(*dots->without(*refused_dots))) continue;
-            if (part inherited = inheritance_.inherited_by(*delta, each.numbers.last, values_))
-                f(each, std::move(inherited));
-        }
-    }
+    record_rewriter rewriter() { return {record(), typed_, values_, prerequisites_, inheritance_}; }
 
     bool is_present_remainder(const sync_part& remainder) const {
         const unsent_update* const update = outbox().first(&unsent_update::is_remainder);
@@ -373,28 +326,7 @@ private:
                                &unsent_update::numbers))
             mark_sent(numbers);
         else
-            rewrite_leftovers(result);
-    }
-    /// Folds all that is not pushed, and takes the remainder out of the snapshot (D19).
-    void rewrite_leftovers(const leftovers_result& result) {
-        document_outbox kept;
-        for (const unsent_update& each : outbox().all()) {
-            const document_outbox::updates same = result.delivered.within(each.numbers);
-            if (each.is_pushed())
-                kept.add(each);
-            else if (same.empty() || same.back().numbers != each.numbers)
-                kept.add({each.numbers});
-        }
-        record_value snapshot = values_.join_without(kept);
-        document_record::changed_deltas added;
-        if (!result.remainder->is_bottom()) {
-            snapshot.state = snapshot.state->without(*result.remainder);
-            snapshot.state->merge(*result.replaced);
-            const update_range numbers{record().last_number() + 1, record().last_number() + 2};
-            const auto& delta = added[numbers.last] = typed_.encode(*result.remainder, {});
-            kept.add({numbers, 0, delta.size(), update_status::refused});
-        }
-        replace(record().rewritten(encoded(snapshot), kept, record().token(), added));
+            replace(rewriter().with_leftovers_settled(result));
     }
 
     store_port& typed_;
