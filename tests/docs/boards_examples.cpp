@@ -4,6 +4,7 @@
 
 #include <string>
 
+#include <crdt/affected_keys.hpp>
 #include <crdt/for_each_splice.hpp>
 #include <crdt/ordered_tree.hpp>
 #include <crdt/row_map.hpp>

@@ -102,10 +102,16 @@ private:
         if (roll < 89) return restart(one);
         if (roll < 91) return server_.crash_in_write(dice_.below(4));
         if (roll < 94) return set_closed(dice_.chance(1, 6));
-        if (roll < 96) return void(server_.doc->update(writing("locked", next_name("rules "))));
+        if (roll < 96) return change_rules();
         if (roll < 97) return void(backup_ = server_.place());
         if (roll < 98) return restore_server();
         damage(dice_.chance(1, 4) ? server_ : one, one);
+    }
+    void change_rules() {
+        const auto remember = [&](const changes& change) {
+            rules_.push_back(change.delta().notes);
+        };
+        server_.doc->update(all_of({writing("locked", next_name("rules ")), remember}));
     }
     std::string next_name(const std::string& prefix) { return prefix + std::to_string(++names_); }
     void set_closed(bool is_closed) {
@@ -216,6 +222,7 @@ private:
         made.may_be_gone = true; // until the call has returned
         const auto note_effects = [&](const changes& change) {
             made.delta = change.delta();
+            if (made.delta.notes.contains("locked")) rules_.push_back(made.delta.notes);
             made.is_large = made.delta.notes.contains("large");
             made.is_acceptable = judge(before, made.delta.nodes, mark);
         };
@@ -344,7 +351,7 @@ private:
 
     void check_server() const {
         const board& state = server_.state();
-        if (!is_damaged_) expect(state.notes.contains("locked"), "the protected note is gone");
+        if (!is_damaged_) check_rules(state);
         if (has_lost_data() || shares_nodes_ || has_discarded_accepted_) return;
         for (const std::string& node : state.nodes.hidden()) {
             const bool exists =
@@ -352,6 +359,15 @@ private:
             expect(!exists || erased_nodes_.contains(node),
                    "the server hides a node that nobody has erased");
         }
+    }
+    void check_rules(const board& state) const {
+        const std::vector<std::string> values = values_of(state, "locked");
+        expect(!values.empty(), "the protected note is gone");
+        const auto is_known = [&](const note_map& write) { return crdt::leq(write, state.notes); };
+        const auto last = std::find_if(rules_.rbegin(), rules_.rend(), is_known);
+        expect(last == rules_.rend() ||
+                   std::ranges::count(values, last->find("locked")->value().at(0)) == 1,
+               "a version of the protected note is cancelled, but not replaced");
     }
     void check_refused(const device& one) const {
         // After a loss, the device also uploads the protected changes of others.
@@ -449,7 +465,8 @@ private:
     bool has_discarded_accepted_ = false;
     bool has_undone_removals_ = false; ///< a discard of refused leftovers may have
 
-    std::map<std::string, made_update> updates_;           ///< by their marks
+    std::vector<note_map> rules_;                ///< the writes to the note "locked", oldest first
+    std::map<std::string, made_update> updates_; ///< by their marks
     std::map<std::string, std::string> erased_notes_;      ///< with the mark of that update
     std::multimap<std::string, std::string> erased_nodes_; ///< likewise
     names doubtful_nodes_, partly_discarded_notes_;

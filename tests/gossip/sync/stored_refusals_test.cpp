@@ -112,7 +112,7 @@ TEST_CASE_FIXTURE(team, "an update that throws leaves no change and no step of u
 TEST_CASE_FIXTURE(team, "an update that could never sync throws, and names the limit (rule D1)") {
     const board before = phone.state();
     CHECK_THROWS_WITH_AS(phone.update(writing("photo", std::string(300'000, 'x'))),
-                         doctest::Contains("max_entry"), gossip::value_too_large);
+                         doctest::Contains("max_entry (262144"), gossip::value_too_large);
     CHECK(phone.state() == before);
     CHECK_FALSE(phone.has_unsent());
 
@@ -124,7 +124,7 @@ TEST_CASE_FIXTURE(team, "an update that could never sync throws, and names the l
     const auto nest = [&] {
         for (int i = 0; i < 50; ++i) phone.update(brackets);
     };
-    CHECK_THROWS_WITH_AS(nest(), doctest::Contains("max_nesting"), gossip::value_too_large);
+    CHECK_THROWS_WITH_AS(nest(), doctest::Contains("max_nesting (40)"), gossip::value_too_large);
     CHECK(sync().status == sync_status::done);
     CHECK(phone.state().cards.find("7", &card::title)->size() >= 78);
 }
@@ -194,6 +194,19 @@ TEST_CASE_FIXTURE(team,
     phone.update(inserting("eggs", {}));
     CHECK(sync_and_discard() == 2);
     CHECK(server.state().nodes.hidden().empty());
+}
+
+TEST_CASE_FIXTURE(team, "a new card that has left a refused column arrives (rule D9)") {
+    phone.update(inserting("Locked too", {}));
+    phone.update(inserting("eggs", "Locked too"));
+    SUBCASE("at once") {}
+    SUBCASE("after a sync") { sync(); }
+    SUBCASE("by way of another") { phone.update(inserting("eggs", "Locked")); }
+    phone.update(inserting("eggs", "Todo"));
+    sync();
+    CHECK(column_of("eggs") == "Todo");
+    phone.discard_refused();
+    CHECK(phone.state().nodes.parent("eggs") == "Todo");
 }
 
 TEST_CASE_FIXTURE(team, "a column is not erased while a card cannot leave it (rule D9)") {

@@ -5,7 +5,7 @@ from subject import Edit, UnitTests, before, instead, unless
 
 BUGS: dict[str, list[Edit]] = {
     "D1_update_that_throws_stands": unless("store", "if (thrown) std::rethrow_exception(thrown);"),
-    "D1_any_entry_is_stored": unless("store", "if (why != sync_outcome::ok) throw"),
+    "D1_any_entry_is_stored": unless("store", "sync_admission::require_syncable("),
     "D8_pushes_ahead_of_folded_updates": instead(
         "stored_client", "store.may_need_leftovers()", "false"
     ),

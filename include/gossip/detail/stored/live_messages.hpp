@@ -29,7 +29,7 @@ public:
         bool is_alone = true;
         if (has_prerequisites && port.has_trees() && store.outbox().has_older_than(number)) {
             const sync_part::pointer delta = store.decode(stored);
-            is_alone = !store.add_prerequisites(*delta, number);
+            is_alone = store.add_prerequisites(*delta, number).empty();
             if (!is_alone) request.exchange.delta = delta->encode();
         }
         std::vector<std::byte> bytes = encode_sync_message(request);

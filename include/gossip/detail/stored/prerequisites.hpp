@@ -20,25 +20,36 @@ namespace joinery::gossip::detail {
 /// State      an index of the unsent updates, once a delta has changed a tree.
 class prerequisites {
 public:
+    using numbers = std::vector<std::uint64_t>;
+
     /// Joins what the delta of the updates from `number` on needs into it, and what those need.
-    /// Returns whether there is any.
-    bool add_to(sync_part& delta, std::uint64_t number, record_values& values) {
+    /// Returns their numbers.
+    numbers add_to(sync_part& delta, std::uint64_t number, record_values& values) {
         const document_outbox& outbox = values.outbox();
+        const tree_edits own = delta.tree_edits();
+        numbers waiting = needed_by(delta, own, {values, outbox, number});
+        if (waiting.empty()) return {};
+        const crdt::id_set moved_on(placed_nodes(own));
         containers::tree_set<std::uint64_t> added;
-        for (numbers waiting = needed_by(delta, {values, outbox, number}); !waiting.empty();) {
+        while (!waiting.empty()) {
             const unsent_update& next = *outbox.find(waiting.back());
             waiting.pop_back();
             if (added.contains(next.numbers.last)) continue;
             added.insert(next.numbers.last);
             sync_part::pointer needed = values.delta_of(next);
             if (next.is_remainder()) needed = nodes_of(*needed); // its removals must wait
+            tree_edits edits = needed->tree_edits();
+            std::erase_if(edits.placed,
+                          [&](const auto& each) { return moved_on.contains(each.node); });
             // A remainder also has the leftovers that lie below the nodes of refused updates.
             const std::uint64_t end = next.is_remainder() ? UINT64_MAX : next.numbers.last;
-            const numbers more = needed_by(*needed, {values, outbox, end});
+            const numbers more = needed_by(*needed, edits, {values, outbox, end});
             waiting.insert(waiting.end(), more.begin(), more.end());
             delta.merge(*needed);
         }
-        return !added.empty();
+        numbers all;
+        for (const std::uint64_t each : added) all.push_back(each);
+        return all;
     }
 
     /// The outbox, in which an update that needs a refused one is refused too.
@@ -52,8 +63,9 @@ public:
         for (bool has_found = true; std::exchange(has_found, false);)
             for (const unsent_update& each : result.all()) {
                 if (!each.is_pushed() || each.is_refused()) continue;
+                const sync_part::pointer delta = values.delta_of(each);
                 const numbers needed =
-                    needed_by(*values.delta_of(each), {values, result, each.numbers.last});
+                    needed_by(*delta, delta->tree_edits(), {values, result, each.numbers.last});
                 if (std::ranges::none_of(needed, is_refused)) continue;
                 result.set_status(each.numbers, update_status::refused);
                 has_found = true;
@@ -77,7 +89,7 @@ public:
     unsent_parents parents_of(const sync_part& leftovers, record_values& values) {
         unsent_parents found;
         if (!has_tree_edits(values)) return found;
-        const crdt::detail::tree_edits edits = leftovers.tree_edits();
+        const tree_edits edits = leftovers.tree_edits();
         const crdt::id_set inserted(edits.inserted);
         for (const auto& [node, parent] : edits.placed) {
             const unsent_update* const inserter =
@@ -91,19 +103,24 @@ public:
     }
 
 private:
-    using numbers = std::vector<std::uint64_t>;
+    using tree_edits = crdt::detail::tree_edits;
 
+    static std::vector<crdt::entry_id> placed_nodes(const tree_edits& edits) {
+        std::vector<crdt::entry_id> nodes;
+        for (const auto& each : edits.placed) nodes.push_back(each.node);
+        return nodes;
+    }
     static sync_part::pointer nodes_of(const sync_part& delta) {
-        crdt::detail::tree_edits edits = delta.tree_edits();
-        for (const auto& each : edits.placed) edits.inserted.push_back(each.node);
-        return delta.entries(edits.inserted);
+        const tree_edits edits = delta.tree_edits();
+        std::vector<crdt::entry_id> nodes = placed_nodes(edits);
+        nodes.insert(nodes.end(), edits.inserted.begin(), edits.inserted.end());
+        return delta.entries(nodes);
     }
     static bool has_node(const sync_port& state, crdt::entry_id node) {
         return !state.fragment({&node, 1})->tree_edits().inserted.empty();
     }
 
-    numbers needed_by(const sync_part& delta, const older_updates& older) {
-        const crdt::detail::tree_edits edits = delta.tree_edits();
+    numbers needed_by(const sync_part& delta, const tree_edits& edits, const older_updates& older) {
         if (edits.empty()) return {};
         const bool has_refused = edits.may_erase && older.outbox.has(&unsent_update::is_refused);
         if (!has_refused && !older.outbox.has_older_than(older.end)) return {};

@@ -2,7 +2,6 @@
 #pragma once
 
 #include "../../document.hpp"
-#include "../../error.hpp"
 #include "live_messages.hpp"
 #include "store_core.hpp"
 #include "value.hpp"
@@ -11,7 +10,6 @@
 #include <cstdint>
 #include <exception>
 #include <new>
-#include <string>
 #include <utility>
 #include <vector>
 
@@ -180,9 +178,8 @@ private:
         State stored = read_back(bytes);
         const sync_port& port = document_.port_;
         if (!sync_admission::may_exceed_limits(port.options(), bytes.size())) return bytes;
-        const sync_outcome why = sync_admission::check_alone(
-            port, *typed::make(std::move(stored), path()), bytes.size());
-        if (why != sync_outcome::ok) throw value_too_large(std::string(meaning_of(why).reason));
+        sync_admission::require_syncable(port, *typed::make(std::move(stored), path()),
+                                         bytes.size());
         return bytes;
     }
 

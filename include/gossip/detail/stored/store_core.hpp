@@ -144,8 +144,8 @@ public:
     // What an update has to do with the older unsent ones
 
     struct completion {
-        bool has_needed = false; ///< the delta has taken other updates along
-        part inherited;          ///< null if nothing
+        prerequisites::numbers needed; ///< the updates that the delta has taken along
+        part inherited;                ///< null if nothing
     };
     /// Adds to the delta of the updates from `number` on what they need and inherit (D9, D10).
     completion complete(sync_part& delta, std::uint64_t number) {
@@ -154,7 +154,7 @@ public:
         if (added.inherited) delta.merge(*added.inherited);
         return added;
     }
-    bool add_prerequisites(sync_part& delta, std::uint64_t number) {
+    prerequisites::numbers add_prerequisites(sync_part& delta, std::uint64_t number) {
         return prerequisites_.add_to(delta, number, values_);
     }
     bool overwrites_unsent(const unsent_update& update) {

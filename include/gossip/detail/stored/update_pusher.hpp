@@ -8,6 +8,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <utility>
 
@@ -64,7 +65,7 @@ private:
             completion_ = store.complete(*delta_, batch_.numbers.first);
         }
         // The stored bytes also have what this program does not know.
-        is_as_stored_ = due.size() == 1 && !completion_.has_needed && !completion_.inherited;
+        is_as_stored_ = due.size() == 1 && completion_.needed.empty() && !completion_.inherited;
         sync_blob blob = is_as_stored_ ? store.nested_delta_of(due.front()) : delta_->encode();
         if (blob.size() <= max_bytes_) return blob;
         divide(store, sync_outcome::rejected);
@@ -75,7 +76,7 @@ private:
     void divide(store_core& store, sync_outcome why) {
         if (batch_.count > 1) return void(schedule_.on_failed(batch_));
         // In entries, the server could take a part of a refused update.
-        if (completion_.has_needed) return settle(store, why);
+        if (!completion_.needed.empty()) return settle(store, why);
         const unsent_update* const update = store.outbox().find(batch_.numbers.last);
         if (update == nullptr) return schedule_.on_accepted(batch_); // by another session
         if (!delta_) delta_ = store.values().delta_of(*update);
@@ -116,6 +117,12 @@ private:
             return;
         }
         store.mark_sent(batch_.numbers);
+        for (const std::uint64_t number : completion_.needed) {
+            const unsent_update* const update = store.outbox().find(number);
+            const bool was_whole = update != nullptr && update->is_pushed() &&
+                                   number > store.last_with_unknown_fields();
+            if (was_whole) store.mark_sent(update->numbers);
+        }
         // Otherwise a discard would bring back the values that the server has now replaced.
         if (completion_.inherited) store.store_part(*completion_.inherited);
     }

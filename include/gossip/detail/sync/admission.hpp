@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../error.hpp"
 #include "batches.hpp"
 #include "port.hpp"
 
@@ -8,6 +9,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <vector>
 
 namespace joinery::gossip::detail {
@@ -46,6 +48,20 @@ public:
         } catch (const sync_refusal& refusal) {
             return refusal.outcome;
         }
+    }
+
+    /// Throws value_too_large, which names the limit, unless check_alone() passes.
+    static void require_syncable(const sync_port& port, const sync_part& delta, std::size_t bytes) {
+        const sync_options& options = port.options();
+        const sync_outcome why = check_alone(port, delta, bytes);
+        if (why == sync_outcome::entry_too_large)
+            throw value_too_large(
+                "of its " + std::to_string(bytes) + " bytes, one entry exceeds max_entry (" +
+                std::to_string(options.max_entry) + " bytes) or sync_options::limits");
+        if (why != sync_outcome::ok && delta.nesting() > options.max_nesting)
+            throw value_too_large("a text or list is nested deeper than max_nesting (" +
+                                  std::to_string(options.max_nesting) + ")");
+        if (why != sync_outcome::ok) throw value_too_large("a key of a g_map exceeds 900 bytes");
     }
 
 private:
