@@ -20,6 +20,11 @@ using tally = std::map<std::string, std::uint64_t>;
 
 struct planned_failure {};
 
+template <class T>
+T without_cancellations(const T& delta) {
+    return crdt::difference(delta, gossip::detail::cancellations(delta));
+}
+
 struct device : machine {
     device(std::uint64_t seed, const gossip::sync_options& options, std::size_t max_outbox,
            char letter)
@@ -108,10 +113,11 @@ private:
         damage(dice_.chance(1, 4) ? server_ : one, one);
     }
     void change_rules() {
-        const auto remember = [&](const changes& change) {
-            rules_.push_back(change.delta().notes);
-        };
+        const auto remember = [&](const changes& change) { remember_rules(change.delta()); };
         server_.doc->update(all_of({writing("locked", next_name("rules ")), remember}));
+    }
+    void remember_rules(const board& delta) {
+        rules_.push_back(without_cancellations(delta.notes));
     }
     std::string next_name(const std::string& prefix) { return prefix + std::to_string(++names_); }
     void set_closed(bool is_closed) {
@@ -222,7 +228,7 @@ private:
         made.may_be_gone = true; // until the call has returned
         const auto note_effects = [&](const changes& change) {
             made.delta = change.delta();
-            if (made.delta.notes.contains("locked")) rules_.push_back(made.delta.notes);
+            if (made.delta.notes.contains("locked")) remember_rules(made.delta);
             made.is_large = made.delta.notes.contains("large");
             made.is_acceptable = judge(before, made.delta.nodes, mark);
         };
@@ -279,7 +285,9 @@ private:
         for (const board& delta : refused) {
             const bool is_accepted =
                 !delta.marks.empty() && crdt::leq(delta.marks, server_.state().marks);
-            has_discarded_accepted_ = has_discarded_accepted_ || is_accepted;
+            const outline nodes = without_cancellations(delta.nodes);
+            has_discarded_accepted_ = has_discarded_accepted_ || is_accepted ||
+                                      crdt::difference(nodes, server_.state().nodes) != nodes;
             if (!is_accepted && !delta.notes.contains("large")) continue;
             for (const std::string& key : delta.notes.keys()) partly_discarded_notes_.insert(key);
         }
@@ -465,8 +473,8 @@ private:
     bool has_discarded_accepted_ = false;
     bool has_undone_removals_ = false; ///< a discard of refused leftovers may have
 
-    std::vector<note_map> rules_;                ///< the writes to the note "locked", oldest first
-    std::map<std::string, made_update> updates_; ///< by their marks
+    std::vector<note_map> rules_; ///< the versions of the note "locked", oldest first
+    std::map<std::string, made_update> updates_;           ///< by their marks
     std::map<std::string, std::string> erased_notes_;      ///< with the mark of that update
     std::multimap<std::string, std::string> erased_nodes_; ///< likewise
     names doubtful_nodes_, partly_discarded_notes_;

@@ -243,6 +243,17 @@ TEST_CASE_FIXTURE(team, "a column's erasure is not retried without its refused u
     CHECK(column_of("milk") == "Doing");
 }
 
+TEST_CASE_FIXTURE(team, "a card waits for the refused undo of an unconfirmed erasure (rule D9)") {
+    phone.update(inserting("Doing", {}));
+    sync();
+    send_live(erasing_node("Doing")); // the reply is lost
+    phone.receive(send_live(forbidden(inserting("Doing", {}))));
+    SUBCASE("in a session") { phone.update(inserting("milk", "Doing")); }
+    SUBCASE("in a live message") { send_live(inserting("milk", "Doing")); }
+    sync_and_discard();
+    CHECK(column_of("milk") == "Todo");
+}
+
 TEST_CASE_FIXTURE(team, "a card stays out of an imported column that is refused (rule D8)") {
     sync_as_admin(laptop);
     const board column = laptop.update(inserting("Locked too", {}));

@@ -7,15 +7,14 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <utility>
 #include <vector>
 
 namespace joinery::gossip::detail {
 
 /// Finds the unsent updates without which a delta would hide a node of a tree (D9). It *needs* an
 /// older one that inserts a node that it places, or the parent of that. It needs an older one that
-/// moves a node away from a parent that it erases. And it needs a later, refused one that inserts a
-/// node again that it erases.
+/// moves a node away from a parent that it erases. If it was refused, it also needs a later one that
+/// inserts a node again that it erases.
 ///
 /// State      an index of the unsent updates, once a delta has changed a tree.
 class prerequisites {
@@ -59,17 +58,14 @@ public:
         const auto is_refused = [&](std::uint64_t number) {
             return result.find(number)->is_refused();
         };
-        // An update can need a later one, so a pass that finds any is repeated.
-        for (bool has_found = true; std::exchange(has_found, false);)
-            for (const unsent_update& each : result.all()) {
-                if (!each.is_pushed() || each.is_refused()) continue;
-                const sync_part::pointer delta = values.delta_of(each);
-                const numbers needed =
-                    needed_by(*delta, delta->tree_edits(), {values, result, each.numbers.last});
-                if (std::ranges::none_of(needed, is_refused)) continue;
-                result.set_status(each.numbers, update_status::refused);
-                has_found = true;
-            }
+        for (const unsent_update& each : result.all()) {
+            if (!each.is_pushed() || each.is_refused()) continue;
+            const sync_part::pointer delta = values.delta_of(each);
+            const numbers needed =
+                needed_by(*delta, delta->tree_edits(), {values, result, each.numbers.last});
+            if (std::ranges::none_of(needed, is_refused)) continue;
+            result.set_status(each.numbers, update_status::refused);
+        }
         return result;
     }
 
@@ -122,19 +118,22 @@ private:
 
     numbers needed_by(const sync_part& delta, const tree_edits& edits, const older_updates& older) {
         if (edits.empty()) return {};
-        const bool has_refused = edits.may_erase && older.outbox.has(&unsent_update::is_refused);
-        if (!has_refused && !older.outbox.has_older_than(older.end)) return {};
+        const unsent_update* const itself = older.outbox.find(older.end);
+        const bool is_retry = itself != nullptr && itself->is_refused();
+        if (!is_retry && !older.outbox.has_older_than(older.end)) return {};
         nodes_.catch_up(older.values);
 
         const crdt::id_set inserted(edits.inserted);
         numbers needed;
-        if (edits.may_erase && (has_refused || nodes_.last_editor(older) != nullptr))
-            needed = needed_by_erasures(delta, inserted, older);
+        if (edits.may_erase && (is_retry || nodes_.last_editor(older) != nullptr)) {
+            const std::vector<crdt::entry_id> erased = nodes_.erased_by(delta, older.values.base());
+            needed = nodes_.movers_from(erased, older);
+            if (is_retry) add_later_inserters(erased, older, needed);
+        }
         const auto require = [&](crdt::entry_id node) {
             const unsent_update* const inserter = nodes_.inserter_of(node, older);
             if (inserter == nullptr || inserted.contains(node)) return;
-            // Every device may insert the same node, such as a trash.
-            if (!inserter->is_refused() || !has_node(older.values.base(), node))
+            if (!inserter->is_refused() || !stays_on_server(node, older))
                 needed.push_back(inserter->numbers.last);
         };
         for (const auto& [node, parent] : edits.placed) {
@@ -143,19 +142,19 @@ private:
         }
         return needed;
     }
-    numbers needed_by_erasures(const sync_part& delta, const crdt::id_set& inserted,
-                               const older_updates& older) {
-        const std::vector<crdt::entry_id> erased = nodes_.erased_by(delta, older.values.base());
-        numbers needed = nodes_.movers_from(erased, older);
-        // Updates below a node that is inserted again may have passed, since the base has it.
+    /// Every device may insert the same node, such as a trash. And an undo inserts a node again
+    /// whose erasure the server may have refused.
+    bool stays_on_server(crdt::entry_id node, const older_updates& older) {
+        return has_node(older.values.base(), node) && !nodes_.has_pending_eraser(node, older);
+    }
+    /// Updates below those nodes may have passed since the erasure was refused.
+    void add_later_inserters(id_span erased, const older_updates& older, numbers& needed) const {
         for (const crdt::entry_id node : erased) {
             const unsent_update* const inserter =
                 nodes_.inserter_of(node, {older.values, older.outbox});
-            if (inserter == nullptr || inserted.contains(node) || !inserter->is_pushed()) continue;
-            if (inserter->is_refused() && inserter->numbers.last > older.end)
+            if (inserter != nullptr && inserter->is_pushed() && inserter->numbers.last > older.end)
                 needed.push_back(inserter->numbers.last);
         }
-        return needed;
     }
 
     unsent_nodes nodes_;

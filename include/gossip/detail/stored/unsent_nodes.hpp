@@ -27,8 +27,8 @@ struct older_updates {
 ///
 /// State      for each node, the updates that insert, place and erase it. Some of those may have
 ///            been sent since, and are passed over.
-/// Cost       each update is decoded once. Those that change a tree are decoded again for
-///            movers_from() whenever the trees of the base have changed.
+/// Cost       each update is decoded once. Those that change a tree are decoded again for a
+///            question about erasures, whenever the trees of the base have changed.
 class unsent_nodes {
 public:
     using id_list = std::vector<crdt::entry_id>;
@@ -72,6 +72,17 @@ public:
             std::ranges::set_difference(before, after, std::back_inserter(erased));
         }
         return erased;
+    }
+
+    /// Whether one erases the node, and has not been refused.
+    bool has_pending_eraser(crdt::entry_id node, const older_updates& among) {
+        index_old_parents(among);
+        const auto found = erasers_.find(node);
+        if (found == erasers_.end()) return false;
+        return std::ranges::any_of(those_among(found->second, among), [&](std::uint64_t number) {
+            const unsent_update* const update = among.outbox.find(number);
+            return update != nullptr && !update->is_refused();
+        });
     }
 
     /// The numbers of the updates that move a node away from below these erased ones.
