@@ -486,7 +486,7 @@ TEST_CASE("each acceptable change reaches the server, and refused() lists the ot
     const auto seeds = gossip_test::seed_range(200);
     for (const std::uint64_t seed : seeds) {
         INFO("JOINERY_SEED=", seed);
-        CHECK_NOTHROW(history(seed, counts).play());
+        REQUIRE_NOTHROW(history(seed, counts).play());
     }
     if (seeds.size() < 100) return;
     std::string report;

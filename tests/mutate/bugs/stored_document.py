@@ -42,9 +42,10 @@ BUGS: dict[str, list[Edit]] = {
     "D8_partial_counts_as_sent": instead(
         "update_pusher", "said != sync_outcome::ok", "said > sync_outcome::unknown_fields"
     ),
-    "D8_unknown_fields_not_pushed": instead(
-        "push_schedule", "each.numbers.last <= last_alone_", "false"
-    ),
+    "D8_unknown_fields_not_pushed": [
+        *instead("push_schedule", "each.numbers.last <= last_alone_", "false"),
+        *instead("update_pusher", "!is_as_stored_", "false"),
+    ],
     "D9_no_halving": before("push_schedule", "return sent.count == 1;", "return true;"),
     "D11_leftovers_never_marked_as_sent": unless(
         "leftover_sender", "store.settle_leftovers(result);"

@@ -126,7 +126,9 @@ private:
         const crdt::id_set inserted(edits.inserted);
         numbers needed;
         if (edits.may_erase && (is_retry || nodes_.last_editor(older) != nullptr)) {
-            const std::vector<crdt::entry_id> erased = nodes_.erased_by(delta, older.values.base());
+            std::vector<crdt::entry_id> erased = nodes_.erased_by(delta, older.values.base());
+            // An undo cancels the old insertion of a node that it inserts again.
+            std::erase_if(erased, [&](crdt::entry_id node) { return inserted.contains(node); });
             needed = nodes_.movers_from(erased, older);
             if (is_retry) add_later_inserters(erased, older, needed);
         }
