@@ -555,6 +555,34 @@ TEST_CASE_FIXTURE(team, "a device that refuses a download still pushes behind fo
     CHECK(on_server("recent") == texts{"text"});
 }
 
+TEST_CASE_FIXTURE(team, "a leftover below an untried, refused node holds back no push (rule D16)") {
+    laptop.update(inserting("Locked too", {}));
+    for (int i = 0; i < 400; ++i) laptop.update(marking("forbidden " + std::to_string(i)));
+    phone.merge(laptop.state());
+    for (int i = 0; i < 7; ++i) sync();
+    for (const std::string name : {"eggs", "figs", "jam"}) {
+        phone.merge(laptop.update(inserting(name, "Locked too")));
+        fold();
+        phone.update(writing(name, "text"));
+        sync();
+        CHECK(on_server(name) == texts{"text"});
+    }
+}
+
+TEST_CASE_FIXTURE(team, "a session names the write that has failed after its comparison") {
+    fold();
+    server.merge(phone.state());
+    phones_place.fails = true;
+    auto session = phone.sync();
+    session.receive(post(*session.request()));
+    CHECK(session.status() == sync_status::failed);
+    CHECK(session.reason().contains("the disk is gone"));
+
+    phones_place.fails = false;
+    CHECK(sync().status == sync_status::done);
+    CHECK_FALSE(phone.has_unsent());
+}
+
 // Live messages
 
 TEST_CASE_FIXTURE(team, "a reply from before a discard does not mark its update (rule D20)") {

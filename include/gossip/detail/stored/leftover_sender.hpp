@@ -47,8 +47,8 @@ public:
         unsent_parents_ = store.parents_of(*lacking_);
     }
 
-    /// Whether one lies below a node of an update that has not been pushed. If they are sent all the
-    /// same, it counts as refused.
+    /// Whether one lies below a node of an update that has not been pushed. If they are sent all
+    /// the same, it counts as refused.
     bool needs_pending_update() const { return unsent_parents_.has_pending; }
     sync_outcome outcome() const { return entries_ ? entries_->outcome() : outcome_; }
     /// After the end: whether it has stopped before all but the remainder was tried.

@@ -13,8 +13,8 @@ namespace joinery::gossip::detail {
 
 /// Finds the unsent updates without which a delta would hide a node of a tree (D9). It *needs* an
 /// older one that inserts a node that it places, or the parent of that. It needs an older one that
-/// moves a node away from a parent that it erases. If it was refused, it also needs a later one that
-/// inserts a node again that it erases.
+/// moves a node away from a parent that it erases. If it was refused, it also needs a later one
+/// that inserts a node again that it erases.
 ///
 /// State      an index of the unsent updates, once a delta has changed a tree.
 class prerequisites {

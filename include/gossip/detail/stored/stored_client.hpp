@@ -11,6 +11,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -57,6 +58,7 @@ public:
     }
     std::string_view reason() const {
         if (is_abandoned()) return "the document was closed, or has discarded or folded updates";
+        if (!failed_write_.empty()) return failed_write_;
         return meaning_of(outcome_).reason;
     }
 
@@ -189,8 +191,10 @@ private:
         note(comparison_.outcome());
         try {
             advance(store);
-        } catch (const storage::store_failure&) {
-            end(sync_outcome::interrupted); // a call that throws this has changed nothing (D2)
+        } catch (const storage::store_failure& failure) {
+            // The reply is merged, and a call that throws this must have changed nothing (D2).
+            end(sync_outcome::interrupted);
+            failed_write_ = std::string("a write has failed: ") + failure.what();
         }
         return true;
     }
@@ -257,6 +261,7 @@ private:
     phase phase_ = phase::starting;
     sync_request sent_; ///< with the last delta
     std::vector<std::byte> request_;
+    std::string failed_write_; ///< the reason, if a write has failed without an exception
     std::size_t idle_replies_ = 0;
     unsigned repeats_ = 0; ///< of the comparison
     bool has_pushed_ = false;
