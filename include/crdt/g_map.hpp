@@ -4,6 +4,7 @@
 #include "../containers/prefetch.hpp"
 
 #include "detail/brief/maps.hpp"
+#include "detail/container/ascending_search.hpp"
 #include "detail/container/map_codec.hpp"
 #include "detail/container/map_walks.hpp"
 #include "detail/container/ordered_chunks.hpp"
@@ -235,17 +236,18 @@ public:
         merge(next, extend_value, [](const L&) {});
     }
     bool leq(const g_map& other) const {
+        detail::ascending_search search(other.values_, size());
         return std::all_of(values_.begin(), values_.end(), [&](const auto& entry) {
-            const auto there = other.values_.find(entry.first);
-            return there != other.values_.end() && crdt::leq(entry.second, there->second) &&
+            const auto* const there = search.entry_of(entry.first);
+            return there != nullptr && crdt::leq(entry.second, there->second) &&
                    !detail::spelled_before(entry.first, there->first);
         });
     }
     g_map difference(const g_map& known) const {
+        detail::ascending_search search(known.values_, size());
         return map_values([&](const K& key, const L& value) {
-            const auto there = known.values_.find(key);
-            const bool lacks =
-                there == known.values_.end() || detail::spelled_before(key, there->first);
+            const auto* const there = search.entry_of(key);
+            const bool lacks = there == nullptr || detail::spelled_before(key, there->first);
             return lacks ? value : crdt::difference(value, there->second);
         });
     }
