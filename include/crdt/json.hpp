@@ -12,11 +12,13 @@
 #include "entries.hpp"
 #include "lattice.hpp"
 
+#include <algorithm>
 #include <cmath>
 #include <cstddef>
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace joinery::crdt {
@@ -39,6 +41,7 @@ public:
     }
     void word(std::string_view name) { text(name); }
     void text(std::string_view value) {
+        if (wire::plain_length(value) == value.size()) return plain_text(value);
         const auto valid = valid_text(value);
         writer_.String(valid.data(), static_cast<rapidjson::SizeType>(valid.size()));
     }
@@ -47,9 +50,7 @@ public:
     void open(shape as) { as == shape::map ? writer_.StartObject() : writer_.StartArray(); }
     void close(shape as) { as == shape::map ? writer_.EndObject() : writer_.EndArray(); }
     void item() {}
-    void member(std::string_view name) {
-        writer_.Key(name.data(), static_cast<rapidjson::SizeType>(name.size()));
-    }
+    void member(std::string_view name) { text(name); }
     template <class Key>
     void open_map() {
         open(json_key<Key> ? shape::map : shape::list);
@@ -63,7 +64,7 @@ public:
         if constexpr (wire::detail::integer<Key>) {
             member(digits_of(k));
         } else if constexpr (json_key<Key>) {
-            member(valid_text(k));
+            member(k);
         } else {
             open(shape::list);
             show(*this, k);
@@ -77,15 +78,22 @@ public:
     std::string line() const { return {buffer_.GetString(), buffer_.GetSize()}; }
 
 private:
+    /// The writer would look at each byte again, so it is only told that a string begins.
+    void plain_text(std::string_view value) {
+        writer_.RawValue("\"", 1, rapidjson::kStringType);
+        char* const room = buffer_.Push(value.size() + 1);
+        room[value.copy(room, value.size())] = '"';
+    }
     /// JSON has characters only: a byte that is none becomes the one that stands for such.
     static std::string valid_text(std::string_view value) {
         std::string valid;
-        while (!value.empty()) {
-            const auto length = wire::character_length(value);
-            valid += length == 0 ? std::string_view("\xef\xbf\xbd") : value.substr(0, length);
-            value.remove_prefix(length == 0 ? 1 : length);
+        while (true) {
+            const std::size_t length = wire::valid_length(value);
+            valid += value.substr(0, length);
+            if (length == value.size()) return valid;
+            valid += "\xef\xbf\xbd";
+            value.remove_prefix(length + 1);
         }
-        return valid;
     }
 
     rapidjson::StringBuffer buffer_;
@@ -105,17 +113,28 @@ std::string to_json(const T& value) {
 
 namespace detail {
 
+/// Parses `text` in place, so the strings of the result point into it. Throws wire::decode_error.
+inline rapidjson::Document parse_json(std::string& text) {
+    const std::size_t valid = wire::valid_length(text);
+    const std::size_t first_zero = text.find('\0'); // where the parser stops
+    constexpr std::string_view byte_order_mark = "\xef\xbb\xbf";
+    if (text.starts_with(byte_order_mark)) text.replace(0, byte_order_mark.size(), "   ");
+    rapidjson::Document read;
+    read.ParseInsitu<rapidjson::kParseNumbersAsStringsFlag | rapidjson::kParseIterativeFlag>(
+        text.data());
+    if (read.HasParseError())
+        throw wire::decode_error({wire::errc::bad_value, (std::min)(valid, read.GetErrorOffset())});
+    if (valid < (std::min)(first_zero, text.size()))
+        throw wire::decode_error({wire::errc::bad_value, valid});
+    if (first_zero != std::string::npos)
+        throw wire::decode_error({wire::errc::trailing_bytes, first_zero});
+    return read;
+}
+
 template <class State, bool Strict>
 State read_json(std::string_view text, stamp_t stamp) {
-    rapidjson::Document read;
-    constexpr unsigned flags = rapidjson::kParseNumbersAsStringsFlag |
-                               rapidjson::kParseIterativeFlag |
-                               rapidjson::kParseValidateEncodingFlag;
-    read.Parse<flags>(text.data(), text.size());
-    if (read.HasParseError())
-        throw wire::decode_error({wire::errc::bad_value, read.GetErrorOffset()});
-    if (const auto end = text.find('\0'); end != text.npos) // where the parser stops
-        throw wire::decode_error({wire::errc::trailing_bytes, end});
+    std::string copy(text);
+    const rapidjson::Document read = parse_json(copy);
     std::vector<State> writers;
     std::vector<replica_id> ids; // each is a hash of the whole text
     const auto change = [&](std::size_t writer, auto f) {
@@ -124,9 +143,9 @@ State read_json(std::string_view text, stamp_t stamp) {
         f(writers[writer], ids[writer]);
     };
     json_reader<Strict>{stamp}.template fill<State>(read, change);
-    State all{};
-    for (const auto& each : writers) crdt::merge(all, each);
-    return all;
+    if (writers.empty()) return State{};
+    for (std::size_t i = 1; i < writers.size(); ++i) crdt::merge(writers[0], writers[i]);
+    return std::move(writers[0]);
 }
 
 } // namespace detail

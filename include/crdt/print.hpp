@@ -24,6 +24,7 @@
 #include <string>
 #include <string_view>
 #include <type_traits>
+#include <utility>
 
 namespace joinery::crdt {
 
@@ -44,15 +45,10 @@ public:
     void text(std::string_view value) {
         out_ += '"';
         while (!value.empty()) {
-            const auto length = wire::character_length(value);
-            const auto next = value.substr(0, length == 0 ? 1 : length);
-            if (length == 0 || wire::is_control(next)) {
-                for (const char c : next) out_ += "\\x" + containers::to_hex({&c, 1});
-            } else {
-                if (next == "\"" || next == "\\") out_ += '\\';
-                out_ += next;
-            }
-            value.remove_prefix(next.size());
+            const std::size_t plain = wire::plain_length(value);
+            out_ += value.substr(0, plain);
+            value.remove_prefix(plain);
+            if (!value.empty()) value.remove_prefix(put_character(value));
         }
         out_ += '"';
     }
@@ -92,9 +88,23 @@ public:
     template <class Key>
     void done() {}
 
-    const std::string& line() const { return out_; }
+    std::string line() && { return std::move(out_); }
 
 private:
+    /// Adds the first character of `text`, or its first byte if it begins with none, and returns
+    /// how many bytes that was.
+    std::size_t put_character(std::string_view text) {
+        const auto length = wire::character_length(text);
+        const auto next = text.substr(0, length == 0 ? 1 : length);
+        if (length == 0 || wire::is_control(next)) {
+            for (const char c : next) out_ += "\\x" + containers::to_hex({&c, 1});
+        } else {
+            if (next == "\"" || next == "\\") out_ += '\\';
+            out_ += next;
+        }
+        return next.size();
+    }
+
     std::string out_;
     bool first_ = true;
 };
@@ -127,7 +137,7 @@ template <class T>
 std::string printed(const T& value) {
     detail::printed_text text;
     detail::show(text, value);
-    return text.line();
+    return std::move(text).line();
 }
 
 template <class Traits, detail::printed_native T>

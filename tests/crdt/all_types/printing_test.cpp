@@ -118,4 +118,11 @@ TEST_CASE("a context takes a dot in braces") {
     CHECK(seen.contains({a, 3}));
 }
 
+TEST_CASE("a string is printed the same way at each position") {
+    const std::string raw = "ü\"\\\x7f\xc2\x85\xe2\x82", shown = R"(ü\"\\\x7f\xc2\x85\xe2\x82)";
+    for (std::string::size_type at = 0; at <= 17; ++at)
+        CHECK(crdt::printed(std::string(17, 'x').insert(at, raw)) ==
+              '"' + std::string(17, 'x').insert(at, shown) + '"');
+}
+
 } // namespace printing_test

@@ -1,8 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <array>
+#include <cstddef>
 #include <cstdint>
+#include <format>
 #include <map>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include <doctest/doctest.h>
@@ -138,6 +141,48 @@ TEST_CASE("no member of a text is dropped or counted twice, and an error names i
     CHECK_THROWS_AS(crdt::from_json<shop>(R"({"prices":{"milk":{"cent":1}}})"), wire::decode_error);
     CHECK_THROWS_WITH(crdt::from_json<shop>(R"({"prices":{"milk":{"cents":"x"}}})"),
                       "cents: the bytes are no value of the type at byte 0");
+}
+
+TEST_CASE("a key or a value is escaped or mended at each position") {
+    using texts = std::map<std::string, std::string>;
+    const texts written{{"\"", R"(\")"},          {"\\", R"(\\)"},
+                        {"\n", R"(\n)"},          {{'\0'}, R"(\u0000)"},
+                        {"\x7f", "\x7f"},         {"ü€", "ü€"},
+                        {"\xff", "\xef\xbf\xbd"}, {"\xe2\x82", "\xef\xbf\xbd\xef\xbf\xbd"}};
+    for (const auto& [raw, shown] : written)
+        for (std::size_t at = 0; at <= 17; ++at) {
+            const std::string text = std::string(17, 'x').insert(at, raw);
+            const std::string quoted = '"' + std::string(17, 'x').insert(at, shown) + '"';
+            CHECK(crdt::to_json(texts{{"", ""}, {text, text}}) ==
+                  std::format(R"({{"":"",{0}:{0}}})", quoted));
+            CHECK(reads_back<crdt::text>(quoted));
+        }
+}
+
+TEST_CASE("an error in the characters of a text names its byte, and a byte order mark is none") {
+    using counter = crdt::g_counter;
+    CHECK(crdt::from_json<counter>("\xef\xbb\xbf 7").value() == 7);
+    const auto offset_in = [](std::string_view text) -> std::size_t {
+        try {
+            crdt::from_json<shop>(text);
+        } catch (const wire::decode_error& wrong) {
+            return wrong.offset();
+        }
+        return text.size();
+    };
+    CHECK(offset_in("{\"name\":\"ü\xff\"}") == 11);
+    CHECK(offset_in("{\"name\":\"ü\xff\",,}") == 11);
+    CHECK(offset_in("{,\"name\":\"\xff\"}") == 1);
+    CHECK(offset_in("\xef\xbb\xbf{,}") == 4);
+    CHECK(offset_in({"{}\0\xff", 4}) == 2);
+}
+
+TEST_CASE("a key that repeats is refused wherever it stands, and however it is written") {
+    for (const char* text :
+         {R"({"prices":{"b":{},"a":{},"c":{},"b":{}}})", R"({"prices":{"a":{},"\u0061":{}}})",
+          R"({"carts":{"1":[],"2":[],"01":[]}})", R"({"places":[[[1,2],1],[[0,0],1],[[1,2],1]]})"})
+        CHECK_THROWS_AS(crdt::from_json<shop>(text), wire::decode_error);
+    CHECK(crdt::from_json<shop>(R"({"prices":{"b":{},"a":{},"c":{}}})").prices.size() == 3);
 }
 
 } // namespace crdt_json_test

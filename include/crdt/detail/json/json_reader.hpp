@@ -9,6 +9,7 @@
 #include "../../replica_id.hpp"
 #include "json_refusal.hpp"
 
+#include <algorithm>
 #include <charconv>
 #include <concepts>
 #include <cstddef>
@@ -17,7 +18,6 @@
 #include <locale>
 #include <map>
 #include <ranges>
-#include <set>
 #include <sstream>
 #include <stdexcept>
 #include <string>
@@ -93,8 +93,7 @@ private:
         expect(from.IsString());
         const std::string_view whole(from.GetString(), from.GetStringLength());
         // The parser lets half of a surrogate pair through.
-        for (auto rest = whole; !rest.empty(); rest.remove_prefix(wire::character_length(rest)))
-            expect(wire::character_length(rest) != 0);
+        expect(wire::valid_length(whole) == whole.size());
         return whole;
     }
 
@@ -245,23 +244,40 @@ private:
             change(0, [&](L& all, replica_id self) { return all.assign(self, text_of(from)); });
         }
     }
+    /// Calls entry(key, its JSON) for the entries of a map, in the order of the text.
     template <class Key, class F>
     static void for_each_entry(const json& from, F entry) {
-        std::set<std::vector<std::byte>> met;
-        const auto once = [&](const Key& key, const json& value) {
-            expect(met.insert(wire::encode_nested(key)).second);
-            entry(key, value);
-        };
+        std::vector<decltype(identity_of<Key>(from))> keys;
+        for_each_pair<Key>(
+            from, [&](const json& key, const json&) { keys.push_back(identity_of<Key>(key)); });
+        if (!std::ranges::is_sorted(keys)) std::ranges::sort(keys);
+        expect(std::ranges::adjacent_find(keys) == keys.end());
+        for_each_pair<Key>(
+            from, [&](const json& key, const json& value) { entry(get<Key>(key), value); });
+    }
+    /// Calls f(JSON of the key, JSON of the value).
+    template <class Key, class F>
+    static void for_each_pair(const json& from, F f) {
         if constexpr (json_key<Key>) {
             expect(from.IsObject());
-            for (const auto& each : from.GetObject()) once(get<Key>(each.name), each.value);
+            for (const auto& each : from.GetObject()) f(each.name, each.value);
         } else {
             expect(from.IsArray());
             for (const auto& each : from.GetArray()) {
                 expect(each.IsArray() && each.Size() == 2);
-                once(get<Key>(each[0]), each[1]);
+                f(each[0], each[1]);
             }
         }
+    }
+    /// What two keys have in common if they have the same encoding.
+    template <class Key>
+    static auto identity_of(const json& key) {
+        if constexpr (wire::detail::is_string<Key>)
+            return text_of(key);
+        else if constexpr (json_key<Key>)
+            return get<Key>(key);
+        else
+            return wire::encode_nested(get<Key>(key));
     }
     template <class L, class Change>
     void fill_register(const json& from, Change change) const {
@@ -294,7 +310,7 @@ private:
         } else if constexpr (std::is_enum_v<T>) {
             value = enumerator<T>(text_of(from), from);
         } else if constexpr (is_string<T>) {
-            value = text_of(from);
+            value = T(text_of(from));
         } else if constexpr (is_optional<T>) {
             if (!from.IsNull()) value = get<typename T::value_type>(from);
         } else if constexpr (is_vector<T> || is_set<T>) {
