@@ -2,6 +2,7 @@
 #pragma once
 
 #include "../containers/column.hpp"
+#include "detail/container/ascending_search.hpp"
 #include "detail/expiry/timed_writes.hpp"
 #include "detail/expiry/visible_cursor.hpp"
 #include "entries.hpp"
@@ -188,7 +189,7 @@ public:
     /// See crdt::footprint.
     gauge footprint(replica_id) const { return count_.footprint(); }
     bool explains(const gauge& earlier, const expiring_map& delta, replica_id) const {
-        return count_.explains(earlier, delta.count_, delta.is_bottom());
+        return count_.explains(earlier, delta.count_, delta.writes_.is_bottom());
     }
 
     bool merge(const expiring_map& other, report* found = nullptr) {
@@ -209,15 +210,18 @@ public:
         knows_dropped_ = knows;
     }
     bool leq(const expiring_map& other) const {
+        detail::ascending_search search(other.all().entries(), all().size());
         return horizon() <= other.horizon() &&
                std::none_of(all().begin(), all().end(), [&](const auto& entry) {
-                   return other.writes_.is_news(entry.first, entry.second);
+                   return other.writes_.is_news(entry.first, entry.second,
+                                                search.entry_of(entry.first));
                });
     }
     expiring_map difference(const expiring_map& known) const {
+        detail::ascending_search search(known.all().entries(), all().size());
         return {horizon() > known.horizon() ? horizon() : 0,
                 all().map_values([&](const K& key, const cell& c) {
-                    return known.writes_.is_news(key, c) ? c : cell{};
+                    return known.writes_.is_news(key, c, search.entry_of(key)) ? c : cell{};
                 })};
     }
 
@@ -252,7 +256,7 @@ public:
         const auto note_change = [&](const auto& entry, auto at) {
             const auto& [key, c] = entry;
             const bool known = at != all().end() && !detail::key_less(key, at->first);
-            if (!writes_.is_news(key, c, known ? at : all().end())) return;
+            if (!writes_.is_news(key, c, known ? &*at : nullptr)) return;
             const bool same_id = known && detail::spelled_alike(key, at->first);
             if (known && !same_id)
                 crdt::for_each_entry(at->second, gone, detail::path_of(path, at->first));
@@ -283,7 +287,7 @@ public:
         all().write(w);
     }
     void read(wire::reader& r) {
-        *this = {};
+        clear();
         const std::uint64_t now_ms = r.varint();
         cells read_cells;
         read_cells.read(r);
@@ -298,8 +302,7 @@ public:
             if (!wire::detail::shared_keys::charges_copies(r)) copy += wire::encoded_size(key);
             if (!r.take_memory(c.early_ms == 0 ? 1 : 2, copy)) return;
         }
-        writes listed(now_ms, std::move(read_cells), r);
-        if (r.ok()) writes_ = std::move(listed);
+        writes_.fill(now_ms, std::move(read_cells), r);
     }
 
     expiring_map() = default;
@@ -310,36 +313,45 @@ public:
 private:
     static constexpr std::uint64_t never = ~std::uint64_t{0};
 
-    expiring_map(std::uint64_t horizon_ms, cells kept) : writes_(horizon_ms, std::move(kept)) {}
+    expiring_map(std::uint64_t horizon_ms, cells kept) {
+        writes_.fill(horizon_ms, std::move(kept));
+    }
 
     static wire::digest version_at(std::uint64_t horizon_ms) {
         if (horizon_ms == 0) return {};
         return detail::version_of([&](wire::writer& w) { w.varint(horizon_ms); });
     }
     const cells& all() const { return writes_.all(); }
-    bool is_bottom() const { return horizon() == 0 && all().empty(); }
     bool knows_all() const { return horizon() == 0 || knows_dropped_; }
 
-    expiring_map assign(replica_id self, write_stamp stamp, const K& key, std::optional<V> value,
+    /// Assigning a new map takes as long as decoding a delta.
+    void clear() {
+        if (!writes_.is_bottom()) writes_ = {};
+        count_ = {};
+        dropped_ = {};
+        knows_dropped_ = was_expire_called_ = false;
+    }
+
+    expiring_map assign(replica_id self, write_stamp stamp, const K& key, std::optional<V>&& value,
                         std::uint64_t end_ms) {
-        cell fresh;
-        const cell* old = all().find(key);
-        const cell none;
-        fresh.written = decltype(cell::written)::written(self, stamp, std::move(value),
-                                                         (old != nullptr ? *old : none).written);
         // A raised write is kept as long as the one that it replaces, but its value ends on time.
         end_ms = (std::min)(end_ms, (stamp.given() >> 16U) + LifetimeMs + 1);
-        fresh.early_ms = writes::expiry_of(fresh) - (std::min)(writes::expiry_of(fresh), end_ms);
-        expiring_map delta(0, cells::lift(all().spelled(key), std::move(fresh)));
+        const auto over = [&](const cell& old) {
+            cell fresh{
+                decltype(cell::written)::written(self, stamp, std::move(value), old.written)};
+            fresh.early_ms =
+                writes::expiry_of(fresh) - (std::min)(writes::expiry_of(fresh), end_ms);
+            return fresh;
+        };
+        expiring_map delta;
+        writes_.write_over(key, over, delta.writes_);
         delta.count_.add_one();
-        take(delta, nullptr);
+        count_.add_one();
         return delta;
     }
     bool take(const expiring_map& other, report* found) {
-        if (!other.is_bottom()) count_.add(other.count_);
-        bool grew = writes_.advance(other.horizon());
-        for (const auto& [key, c] : other.all()) grew |= writes_.offer(key, c, found);
-        return grew;
+        if (!other.writes_.is_bottom()) count_.add(other.count_);
+        return writes_.merge(other.writes_, found);
     }
 
     writes writes_;

@@ -251,4 +251,44 @@ TEST_CASE("expire costs what expires, here and for a replica that hears of it") 
     CHECK(counted::looks < 1000);
 }
 
+TEST_CASE("a large map expires the same, whether it was written, decoded or merged") {
+    map written, half;
+    for (std::uint64_t n = 0; n < 2200; ++n) {
+        const std::uint64_t ms = n * 37 % 500; // stamps repeat, and are not in the order of keys
+        const map delta =
+            written.put(a, at(ms), std::to_string(n), 1, n % 3 == 0 ? ms + 900 : 9999);
+        if (n % 4 == 0) half.merge(delta);
+        if (n % 4 == 1) half.put({0}, 0, std::to_string(n), 0);
+    }
+    map into_empty;
+    CHECK(into_empty.merge(written));
+    CHECK(half.merge(written));
+    std::vector all{wire::decode<map>(wire::encode(written)), into_empty, half};
+    for (const std::uint64_t now_ms : {950U, 1200U, 1501U}) {
+        written.expire(a, now_ms);
+        for (map& each : all) {
+            each.expire(a, now_ms);
+            CHECK(each.size() == written.entries().size());
+            CHECK(crdt::max_stamp(each) == at(now_ms));
+            CHECK(wire::encode(each) == wire::encode(written));
+        }
+    }
+    CHECK(written.empty());
+}
+
+TEST_CASE("reading replaces all that a map had") {
+    map x, other;
+    x.put(a, at(5000), "old", 1, 5500);
+    x.expire(a, 5100);
+    other.put(a, at(7), "new", 2);
+    const auto bytes = wire::encode_nested(other);
+    wire::reader r(bytes);
+    x.read(r);
+    CHECK(x == other);
+    CHECK(crdt::max_stamp(x) == at(7));
+    CHECK_FALSE(x.was_expire_called());
+    x.expire(a, 6000);
+    CHECK(x.empty());
+}
+
 } // namespace expiring_map_test

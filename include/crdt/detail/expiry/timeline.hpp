@@ -4,7 +4,11 @@
 #include "../container/copy_charges.hpp"
 #include "../container/ordered_chunks.hpp"
 
+#include <algorithm>
+#include <cstddef>
 #include <cstdint>
+#include <type_traits>
+#include <utility>
 
 namespace joinery::crdt::detail {
 
@@ -27,19 +31,19 @@ public:
 
     /// If memory runs out, nothing has changed. Nor has it if `Payer` is a reader that cannot pay
     /// for the copies of keys.
-    template <class... Payer>
-    void add(const moment& when, Payer&... payer) {
+    template <class Moment, class... Payer>
+    void add(Moment&& when, Payer&... payer) {
         const bool is_last = all_.empty() || all_.back().first < when;
         const auto at = is_last ? all_.end() : all_.lower_bound(when);
         if (at != all_.end() && !(when < at->first))
             ++at->second;
         else if ((insert_charges::before(payer, all_, at, when) && ...))
-            all_.insert(at, {when, 1});
+            all_.insert(at, {std::forward<Moment>(when), 1});
     }
     /// Precondition: it was added.
     void remove(const moment& when) noexcept {
-        const auto at = all_.lower_bound(when);
-        if (--at->second == 0) all_.erase(at);
+        const auto at = all_.seek(when);
+        if (--at.entry->second == 0) all_.erase(at);
     }
 
     /// 0 if there is no key.
@@ -60,7 +64,14 @@ public:
     }
 
 private:
-    ordered_chunks<moment, std::uint8_t> all_;
+    using slot = chunk_slot<map_entry<moment, std::uint8_t>>;
+    /// Keys mostly leave a chunk at its front, and all others then move. Unless that is one copy of
+    /// bytes, a chunk is short.
+    static constexpr std::size_t room = std::is_trivially_copyable_v<slot>
+                                            ? chunk_room<slot>
+                                            : std::min<std::size_t>(chunk_room<slot>, 16);
+
+    ordered_chunks<moment, std::uint8_t, slot, room> all_;
 };
 
 } // namespace joinery::crdt::detail
