@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "detail/container/compare_keys.hpp"
 #include "detail/value/checked.hpp"
 #include "detail/value/element.hpp"
 #include "detail/value/steady.hpp"
@@ -68,7 +69,10 @@ public:
         bool respelled = false;
         if constexpr (!detail::one_spelling<T>())
             for (const auto& value : other.elements_) respelled |= respell(value);
-        elements_.insert(other.elements_.begin(), other.elements_.end());
+        if (other.is_worth_a_walk(*this))
+            insert_in_one_pass(other);
+        else
+            elements_.insert(other.elements_.begin(), other.elements_.end());
         return respelled || elements_.size() != before;
     }
     bool leq(const g_set& other) const {
@@ -144,10 +148,12 @@ public:
 
     void write(wire::writer& w) const {
         w.varint(elements_.size());
-        std::vector<T> column(elements_.begin(), elements_.end());
-        if constexpr (!std::same_as<order, std::less<T>>)
-            std::sort(column.begin(), column.end(), order{});
-        wire::put_column(w, column);
+        if constexpr (wire::detail::column_type<T>) {
+            wire::put_column(w, std::vector<T>(elements_.begin(), elements_.end()));
+        } else {
+            wire::detail::in_wire_order<T>(elements_, std::identity{},
+                                           [&](const T& value) { wire::put(w, value); });
+        }
     }
     void read(wire::reader& r) {
         elements_.clear();
@@ -177,6 +183,16 @@ private:
     /// Whether to compare with the other in one pass over both. A delta looks its elements up.
     bool is_worth_a_walk(const g_set& other) const {
         return detail::one_spelling<T>() && size() > other.size() / 16;
+    }
+    void insert_in_one_pass(const g_set& other) {
+        auto at = elements_.begin();
+        for (const auto& value : other.elements_) {
+            while (at != elements_.end() && detail::key_less(*at, value)) ++at;
+            if (at == elements_.end() || detail::key_less(value, *at))
+                elements_.insert(at, value);
+            else
+                ++at;
+        }
     }
     /// Whether merging a value would change anything.
     bool lacks(const T& value) const {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "detail/container/cursors.hpp"
+#include "detail/container/map_access.hpp"
 #include "detail/value/element.hpp"
 #include "entries.hpp"
 #include "g_map.hpp"
@@ -63,20 +64,13 @@ public:
     using locates = two_p_set;
 
     /// Adds an element and returns the delta, bottom if it is present or was removed before.
-    two_p_set add(replica_id, const T& value) {
-        return known(value) ? two_p_set{} : move_on(value, stage::present);
-    }
+    two_p_set add(replica_id, const T& value) { return move_on(value, stage::present); }
     /// Removes an element for ever and returns the delta, bottom if it was removed before.
-    two_p_set remove(replica_id, const T& value) {
-        return removed(value) ? two_p_set{} : move_on(value, stage::removed);
-    }
+    two_p_set remove(replica_id, const T& value) { return move_on(value, stage::removed); }
 
-    bool contains(const T& value) const { return known(value) && !removed(value); }
+    bool contains(const T& value) const { return stage_of(value) == stage::present; }
     /// Whether the element can never be in the set (again).
-    bool removed(const T& value) const {
-        const auto* life = lives_.find(value);
-        return life != nullptr && life->at == stage::removed;
-    }
+    bool removed(const T& value) const { return stage_of(value) == stage::removed; }
     std::size_t size() const { return present_; }
     bool empty() const { return present_ == 0; }
     /// The elements in order.
@@ -106,17 +100,9 @@ public:
     }
 
     bool merge(const two_p_set& other, report* = nullptr) {
-        if (&other == this) return false;
-        const auto before = present_among(other);
-        bool grew = false;
-        try {
-            grew = lives_.merge(other.lives_);
-        } catch (...) { // memory ran out: some elements have joined
-            present_ += present_among(other) - before;
-            throw;
-        }
-        present_ += present_among(other) - before;
-        return grew;
+        return lives_.merge(
+            other.lives_, [this](auto& mine, const auto& theirs) { return join(mine, theirs); },
+            [this](const auto& added) { count(added); });
     }
     bool leq(const two_p_set& other) const { return lives_.leq(other.lives_); }
     two_p_set difference(const two_p_set& known) const {
@@ -177,22 +163,37 @@ private:
     using cursor =
         detail::filtered_cursor<decltype(std::declval<const lives&>().entries().begin()), present>;
 
-    explicit two_p_set(lives all) : lives_(std::move(all)) { present_ = present_among(*this); }
+    explicit two_p_set(lives&& all) : lives_(std::move(all)) {
+        for (const auto& entry : lives_) count(entry.second);
+    }
 
-    bool known(const T& value) const { return lives_.contains(value); }
+    stage stage_of(const T& value) const {
+        const auto* life = lives_.find(value);
+        return life == nullptr ? stage::unseen : life->at;
+    }
 
     two_p_set move_on(const T& value, stage to) {
-        two_p_set delta(lives::lift(lives_.spelled(value), detail::life{to}));
-        merge(delta);
+        auto& all = detail::map_access::values(lives_);
+        const auto at = all.seek(value);
+        if (at.entry != nullptr && at.entry->second.at >= to) return {};
+        const detail::life next{to};
+        two_p_set delta(lives::lift(at.entry != nullptr ? at.entry->first : value, next));
+        if (at.entry != nullptr)
+            join(at.entry->second, next);
+        else
+            count(all.insert(at, {value, next}).second);
+        detail::map_access::count_write(lives_);
         return delta;
     }
 
-    /// How many elements that `other` speaks of are present here.
-    std::size_t present_among(const two_p_set& other) const {
-        std::size_t n = 0;
-        for (const auto& [value, life] : other.lives_.entries()) n += contains(value) ? 1U : 0U;
-        return n;
+    /// These keep `present_` true for an element that is known, and for one that is new.
+    bool join(detail::life& mine, const detail::life& theirs) {
+        present_ -= mine.at == stage::present;
+        const bool grew = mine.merge(theirs);
+        count(mine);
+        return grew;
     }
+    void count(const detail::life& added) { present_ += added.at == stage::present; }
 
     lives lives_;
     std::size_t present_ = 0;

@@ -210,7 +210,13 @@ public:
     }
 
     friend bool operator==(const unordered_lww_map& a, const unordered_lww_map& b) {
-        return a.table_.size() == b.table_.size() && a.leq(b) && b.leq(a);
+        if (a.table_.size() != b.table_.size()) return false;
+        for (std::size_t i = 0; i < a.table_.size(); ++i) {
+            const entry* const there = b.table_.find(a.table_[i].key());
+            if (there == nullptr || wire::detail::compare(there->bytes(), a.table_[i].bytes()) != 0)
+                return false;
+        }
+        return true;
     }
 
 private:

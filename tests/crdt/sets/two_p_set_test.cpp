@@ -106,4 +106,18 @@ TEST_CASE("what was moved from is empty and counts anew") {
     CHECK(assigned.size() == 1);
 }
 
+TEST_CASE("the size follows a merge into an empty set, into itself, and one that removes") {
+    set many;
+    for (int n = 0; n < 200; ++n) many.add(a, std::to_string(n));
+    set earlier = many;
+    for (int n = 190; n < 210; ++n) many.remove(a, std::to_string(n));
+    set empty;
+    for (set* each : {&empty, &earlier}) {
+        CHECK(each->merge(many));
+        CHECK(!each->merge(*each));
+        CHECK(*each == many);
+        CHECK(each->size() == 190);
+    }
+}
+
 } // namespace two_p_set_test

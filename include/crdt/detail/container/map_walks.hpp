@@ -57,19 +57,28 @@ bool merge_lone(Map& into, Entry&& entry, Join& join_values, Added& added) {
     return true;
 }
 
+/// Gives an empty map all entries of another one.
+template <class Map, class Added>
+bool fill_empty(Map& into, Map all, Added& added) {
+    into = std::move(all);
+    for (auto& entry : into) added(entry.second);
+    return true;
+}
+
 /// See g_map::merge. Precondition: `from` is not empty.
 template <class Map, class Join, class Added>
 bool merge_copies(Map& into, const Map& from, Join& join_values, Added& added) {
     if constexpr (one_spelling<typename Map::key_type>())
         if (const auto* const only = from.lone())
             return detail::merge_lone(into, *only, join_values, added);
+    if (into.empty()) return detail::fill_empty(into, from, added);
     bool grew = false;
     const auto take = [&](const auto& entry, auto& at) {
         grew |= detail::merge_entry(into, entry, at, join_values, added);
     };
     // Maps are often made of keys that ascend. Where the other side is large, keys are passed in
     // order; else each is looked for.
-    const bool appends = !into.empty() && detail::key_less(into.back().first, from.begin()->first);
+    const bool appends = detail::key_less(into.back().first, from.begin()->first);
     const bool walks = !appends && into.worth_a_walk(from.size());
     Map::search_each(into, from, take, walks || appends, walks ? into.begin() : into.end());
     return grew;
@@ -81,6 +90,7 @@ bool merge_originals(Map& into, Map& from, Join& join_values, Added& added) {
     if constexpr (one_spelling<typename Map::key_type>())
         if (auto* const only = from.lone())
             return detail::merge_lone(into, std::move(*only), join_values, added);
+    if (into.empty()) return detail::fill_empty(into, std::move(from), added);
     const bool walks = detail::is_sparse_among(into, from);
     const auto first = walks ? into.lower_bound(from.begin()->first) : into.end();
     if (walks && first == into.end() && chunk_splice<Map>::take(into, from, added)) return true;
