@@ -1,15 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../containers/column.hpp"
+#include "detail/container/compare_keys.hpp"
 #include "detail/container/cursors.hpp"
 #include "error.hpp"
 #include "lww_map.hpp"
 
 #include <algorithm>
 #include <cstddef>
-#include <iterator>
 #include <map>
+#include <memory>
 #include <optional>
+#include <span>
 #include <string_view>
 #include <tuple>
 #include <utility>
@@ -41,36 +44,39 @@ public:
         tree delta;
         if (to) {
             const auto above = way_up(*to);
-            if (above.empty() || std::find(above.begin(), above.end(), node) != above.end())
-                throw invalid_parent();
+            if (above.empty() || find_on(above, node) != above.end()) throw invalid_parent();
         }
         delta.moves_.put(self, stamp.over(moves_.stamp(node)), node, to);
-        return applied(node, std::move(delta));
+        apply(node, delta);
+        return delta;
     }
     /// Takes a node out, with all that is below it or is moved there meanwhile.
     tree erase(replica_id self, write_stamp stamp, const Node& node) {
         tree delta;
         delta.moves_.erase(self, stamp.over(moves_.stamp(node)), node);
-        return applied(node, std::move(delta));
+        apply(node, delta);
+        return delta;
     }
 
     bool contains(const Node& node) const { return !way_up(node).empty(); }
     /// None for a node at the top, and for one that is not in the tree.
     parent_type parent(const Node& node) const {
-        auto above = way_up(node);
-        return above.size() < 2 ? parent_type() : parent_type(std::move(above[1]));
+        const auto above = way_up(node);
+        return above.size() < 2 ? parent_type() : parent_type(*above[1]);
     }
     /// The nodes from the top down to this one; empty if it is not in the tree.
     std::vector<Node> path(const Node& node) const {
-        auto above = way_up(node);
-        std::reverse(above.begin(), above.end());
-        return above;
+        const auto above = way_up(node);
+        std::vector<Node> nodes;
+        nodes.reserve(above.size());
+        for (auto at = above.end(); at != above.begin();) nodes.push_back(**--at);
+        return nodes;
     }
     /// Each node of the tree with its parent.
     std::map<Node, parent_type> value() const {
         std::map<Node, parent_type> all;
-        for (const auto& [above, nodes] : children())
-            for (const Node& node : nodes) all.emplace(node, above);
+        for (const link& each : links())
+            if (each.is_shown) all.emplace_hint(all.end(), *each.node, each.parent());
         return all;
     }
     /// The same as a range and one by one, f(node, parent). begin() copies.
@@ -87,17 +93,19 @@ public:
     }
     /// The top and each node of the tree, with their children in order.
     std::map<parent_type, std::vector<Node>> children() const {
-        std::map<parent_type, std::vector<Node>> below, shown;
-        const auto freed = tops_of_rings();
-        for (const auto& [node, to] : moves_)
-            below[std::binary_search(freed.begin(), freed.end(), node) ? parent_type() : to]
-                .push_back(node);
-        for (std::vector<parent_type> waiting(1); !waiting.empty();) {
-            const auto& nodes = shown[waiting.back()] = std::move(below[waiting.back()]);
-            waiting.pop_back();
-            waiting.insert(waiting.end(), nodes.begin(), nodes.end());
-        }
-        return shown;
+        std::map<parent_type, std::vector<Node>> below;
+        auto& at_top = below[parent_type()];
+        const auto all = links();
+        containers::column<std::vector<Node>*> lists(all.size());
+        const auto list_of = [&](const link& of) -> auto& {
+            return lists[static_cast<std::size_t>(&of - all.data())];
+        };
+        for (const link& each : all)
+            if (each.is_shown)
+                list_of(each) = &below.try_emplace(below.end(), parent_type(*each.node))->second;
+        for (const link& each : all)
+            if (each.is_shown) (each.above ? *list_of(*each.above) : at_top).push_back(*each.node);
+        return below;
     }
 
     bool merge(const tree& other, report* found = nullptr) {
@@ -154,56 +162,94 @@ public:
 private:
     using moves = lww_map<Node, parent_type>;
 
+    /// Nodes by their addresses in `moves_`, but for the first one.
+    using way = containers::column<const Node*>;
+
+    /// A node that is not erased, among all such nodes.
+    struct link {
+        const Node* node;
+        const parent_type* moved_to;
+        link* above = nullptr;            ///< null at the top
+        const link* walk_began = nullptr; ///< where the walk that has passed this one began
+        bool is_shown = false;
+
+        parent_type parent() const { return above ? parent_type(*above->node) : parent_type(); }
+    };
+
     explicit tree(moves all) : moves_(std::move(all)) {}
 
     /// The node, its parent, and so on to the top; empty if the way ends at no node.
-    std::vector<Node> way_up(const Node& node) const {
-        std::vector<Node> way;
-        std::map<Node, std::ptrdiff_t> met;
-        for (parent_type at = node; at;) {
-            const parent_type* next = moves_.find(*at);
-            if (next == nullptr) return {};
-            if (const auto [ring, fresh] = met.emplace(*at, std::ssize(way)); !fresh) {
-                const auto moved_before = [&](const Node& a, const Node& b) {
-                    const auto x = std::pair(moves_.stamp(a), moves_.writer(a));
-                    const auto y = std::pair(moves_.stamp(b), moves_.writer(b));
-                    return x != y ? x < y : detail::compare_bytes(a, b) < 0;
-                };
-                way.erase(std::max_element(way.begin() + ring->second, way.end(), moved_before) + 1,
-                          way.end());
-                break;
+    way way_up(const Node& node) const {
+        way passed;
+        passed.reserve(16);
+        passed.push_back(std::addressof(node));
+        while (const parent_type* const above = moves_.find(*passed.back())) {
+            if (!*above) return passed;
+            // Floyd's search for a cycle: in a ring the way soon meets its own middle.
+            const std::size_t middle = passed.size() / 2;
+            if (passed[middle] == std::addressof(**above)) {
+                const Node& top = last_moved(std::span(passed).subspan(middle));
+                passed.erase(find_on(passed, top) + 1, passed.end());
+                return passed;
             }
-            way.push_back(*at);
-            at = *next;
+            passed.push_back(std::addressof(**above));
         }
-        return way;
+        return {};
     }
-    /// In order. Each node is passed by one walk, and a walk that meets itself has found a ring.
-    std::vector<Node> tops_of_rings() const {
-        std::vector<Node> tops;
-        std::map<Node, std::size_t> passed_by;
-        std::size_t walk = 0;
-        for (const auto& entry : moves_) {
-            ++walk;
-            for (parent_type at = entry.first; at && moves_.contains(*at); at = *moves_.find(*at)) {
-                const auto [passed, fresh] = passed_by.emplace(*at, walk);
-                if (fresh) continue;
-                if (passed->second == walk) tops.push_back(way_up(*at).back());
-                break;
-            }
+    static auto find_on(const way& nodes, const Node& node) -> way::const_iterator {
+        return std::ranges::find_if(nodes, [&](const Node* each) { return *each == node; });
+    }
+    const Node& last_moved(std::span<const Node* const> ring) const {
+        return **std::ranges::max_element(ring, [&](const Node* a, const Node* b) {
+            const auto x = std::pair(moves_.stamp(*a), moves_.writer(*a));
+            const auto y = std::pair(moves_.stamp(*b), moves_.writer(*b));
+            return x != y ? x < y : detail::compare_bytes(*a, *b) < 0;
+        });
+    }
+
+    /// In the order of the nodes.
+    containers::column<link> links() const {
+        containers::column<link> all;
+        all.reserve(moves_.size());
+        for (const auto& [node, to] : moves_)
+            all.push_back({std::addressof(node), std::addressof(to)});
+        for (link& each : all)
+            if (!each.walk_began) walk_up(all, each);
+        return all;
+    }
+    /// Links nodes from `first` upwards until one has been passed before, so each is passed once.
+    /// A walk that meets itself has found a ring.
+    void walk_up(containers::column<link>& all, link& first) const {
+        link* at = &first;
+        for (; at && !at->walk_began; at = at->above) {
+            at->walk_began = &first;
+            if (!*at->moved_to) return show_from(first);
+            at->above = find_link(all, **at->moved_to);
         }
-        std::sort(tops.begin(), tops.end());
-        return tops;
+        if (!at) return; // below an erased node
+        const bool is_ring = at->walk_began == &first;
+        if (is_ring || at->is_shown) show_from(first);
+        if (is_ring) find_link(all, *way_up(*at->node).back())->above = nullptr;
+    }
+    static void show_from(link& first) {
+        for (link* at = &first; at && !at->is_shown; at = at->above) at->is_shown = true;
+    }
+    /// Null if the node is erased or unknown.
+    static link* find_link(containers::column<link>& all, const Node& node) {
+        link* const found = std::ranges::partition_point(
+            all, [&](const link& each) { return detail::key_less(*each.node, node); });
+        return found != all.end() && !detail::key_less(node, *found->node) ? found : nullptr;
     }
 
     /// If the node leaves a ring, the move that was set aside would count again, and another node
     /// would jump. So the delta says that this one stays at the top, just after its last move
     /// and under the least id: any later move by a user wins.
-    tree applied(const Node& node, tree delta) {
-        if (const auto way = way_up(node); way.size() > 1 && *moves_.find(way.back()))
-            delta.moves_.put(replica_id{}, moves_.stamp(way.back()) + 1, way.back(), parent_type());
+    void apply(const Node& node, tree& delta) {
+        if (const auto above = way_up(node); above.size() > 1 && *moves_.find(*above.back())) {
+            const Node& top = *above.back();
+            delta.moves_.put(replica_id{}, moves_.stamp(top) + 1, top, parent_type());
+        }
         merge(delta);
-        return delta;
     }
 
     moves moves_;

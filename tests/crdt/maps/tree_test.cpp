@@ -8,8 +8,10 @@
 
 #include <doctest/doctest.h>
 
+#include <algorithm>
 #include <array>
 #include <cstdint>
+#include <iterator>
 #include <optional>
 #include <vector>
 
@@ -101,6 +103,31 @@ TEST_CASE("leaving a ring does not undo what another replica did next") {
     x.move({2}, 7, 2, {});
     x.merge(y);
     CHECK(!x.contains(1));
+}
+
+TEST_CASE("a ring of any length, with a tail of any length, opens at the node that moved last") {
+    for (int ring = 1; ring <= 7; ++ring)
+        for (int last = 0; last < ring; ++last) {
+            // The way up goes from 19 down to 0, and on to ring - 1. 30 and 31 hang on no node.
+            moves raw;
+            for (int node = 0; node < 20; ++node)
+                raw.put(a, node == last ? 2 : 1, node, node == 0 ? ring - 1 : node - 1);
+            raw.put(a, 1, 30, 31);
+            raw.put(a, 1, 31, 32);
+            tree x;
+            REQUIRE(wire::decode_nested(wire::encode_nested(raw), x));
+            const auto shown = x.value();
+            const auto children = x.children();
+            REQUIRE(shown.size() == 20);
+            REQUIRE(children.size() == 21);
+            for (const auto& [node, parent] : shown) {
+                const auto steps = node >= last ? node - last : node + ring - last;
+                CHECK(std::ssize(x.path(node)) == steps + 1);
+                CHECK(parent == (node == last ? std::nullopt : *raw.find(node)));
+                CHECK(parent == x.parent(node));
+                CHECK(std::ranges::count(children.at(parent), node) == 1);
+            }
+        }
 }
 
 } // namespace tree_test
