@@ -70,6 +70,7 @@ void check_left(const S& left, const S& before, const S& after, bool whole) {
     const auto read = wire::try_decode<S>(wire::encode(left), {}, why);
     REQUIRE(read);
     CHECK(*read == left);
+    if constexpr (requires { left.size(); }) CHECK(read->size() == left.size());
     if constexpr (requires { left.hidden(); }) CHECK(read->value() == left.value());
     CHECK(crdt::leq(before, left));
     CHECK(crdt::join(left, after) == after);
@@ -138,6 +139,16 @@ TEST_CASE("writing a map of many keys asks for memory a few times, not for each 
     wire::put(w, map);
     w.clear();
     CHECK(allocations_of([&] { wire::put(w, map); }) < 40);
+}
+
+TEST_CASE("a log that receives events one by one asks for memory a few times for each block") {
+    crdt::event_log<std::uint32_t> writer, reader;
+    std::size_t allocations = 0;
+    for (std::uint32_t n = 0; n < 64; ++n) {
+        const auto delta = writer.append(a, n, n);
+        allocations += allocations_of([&] { reader.merge(delta); });
+    }
+    CHECK(allocations < 10);
 }
 
 TEST_CASE("a top_sketch counts a string that it has without asking for memory") {

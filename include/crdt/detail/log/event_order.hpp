@@ -20,14 +20,15 @@ public:
         for (const auto& run : runs.all()) {
             std::size_t begin = pieces_.size();
             stamp_t previous = 0;
-            for (std::size_t b = 0; b < run.blocks.size(); ++b)
-                for_bits(run.blocks[b].alive, [&](unsigned bit) {
-                    const auto stamp = run.blocks[b].at(bit).stamp;
-                    if (pieces_.size() == begin || stamp < previous)
-                        pieces_.push_back({&run, b, bit, 0});
+            for (const auto& b : run.blocks) {
+                const auto* record = b.records.data();
+                for_bits(b.alive, [&](unsigned bit) {
+                    if (pieces_.size() == begin || record->stamp < previous)
+                        pieces_.push_back({run.origin, &b, record, bit, 0});
                     ++pieces_.back().left;
-                    previous = stamp;
+                    previous = record++->stamp;
                 });
+            }
         }
         std::make_heap(pieces_.begin(), pieces_.end(), later);
     }
@@ -37,9 +38,7 @@ public:
     template <class F>
     decltype(auto) next(F f) const {
         const auto& first = pieces_.front();
-        const auto& b = first.block();
-        return f(first.run->origin, sequence_of(b.index, first.bit), b.removal(first.bit),
-                 b.at(first.bit));
+        return f(first.origin, first.sequence(), first.block->removal(first.bit), *first.record);
     }
     /// Goes past it.
     void pass() {
@@ -58,25 +57,26 @@ public:
 
 private:
     struct piece {
-        const event_run<T>* run;
-        std::size_t at; // of the block
+        replica_id origin;
+        const event_block<T>* block;
+        const event_block<T>::record* record;
         unsigned bit;
         std::size_t left;
 
-        const event_block<T>& block() const { return run->blocks[at]; }
-        auto key() const {
-            return std::tuple(block().at(bit).stamp, run->origin, sequence_of(block().index, bit));
-        }
+        std::uint64_t sequence() const { return sequence_of(block->index, bit); }
         bool advance() {
             if (--left == 0) return false;
-            const auto rest = bit == 63 ? 0 : block().alive & mask_between(bit + 1, 63);
-            if (rest == 0) ++at;
-            bit = static_cast<unsigned>(std::countr_zero(rest != 0 ? rest : block().alive));
+            const auto rest = bit == 63 ? 0 : block->alive & mask_between(bit + 1, 63);
+            record = rest != 0 ? record + 1 : (++block)->records.data();
+            bit = static_cast<unsigned>(std::countr_zero(rest != 0 ? rest : block->alive));
             return true;
         }
     };
 
-    static bool later(const piece& a, const piece& b) { return b.key() < a.key(); }
+    static constexpr auto later = [](const piece& a, const piece& b) {
+        if (a.record->stamp != b.record->stamp) return b.record->stamp < a.record->stamp;
+        return std::tuple(b.origin, b.sequence()) < std::tuple(a.origin, a.sequence());
+    };
 
     std::vector<piece> pieces_;
 };

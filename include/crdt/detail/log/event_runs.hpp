@@ -217,15 +217,11 @@ public:
     /// Fails on events outside `context` and on any form but the canonical one.
     void read(wire::reader& r, const causal_context& context) {
         runs_.clear();
-        const auto n = r.count(13, wire::detail::column_memory<run>);
-        for (std::size_t i = 0; i < n && r.ok(); ++i) {
-            run next;
-            next.origin.read(r);
-            if (i != 0 && next.origin <= runs_.back().origin) r.fail(wire::errc::non_canonical);
-            read_blocks(r, context, next);
-            if (!r.ok()) break;
-            wire::detail::make_room(runs_, n);
-            runs_.push_back(std::move(next));
+        try {
+            read_runs(r, context);
+        } catch (...) { // a run or a block may be empty
+            runs_.clear();
+            throw;
         }
         if (!r.ok()) runs_.clear();
     }
@@ -299,6 +295,16 @@ private:
                                all.end(), before);
     }
 
+    void read_runs(wire::reader& r, const causal_context& context) {
+        const auto n = r.count(13, wire::detail::column_memory<run>);
+        for (std::size_t i = 0; i < n && r.ok(); ++i) {
+            wire::detail::make_room(runs_, n);
+            run& next = runs_.emplace_back();
+            next.origin.read(r);
+            if (i != 0 && next.origin <= runs_[i - 1].origin) r.fail(wire::errc::non_canonical);
+            read_blocks(r, context, next);
+        }
+    }
     static void read_blocks(wire::reader& r, const causal_context& context, run& into) {
         const auto n = r.count(5, wire::detail::column_memory<block>);
         if (n == 0) r.fail(wire::errc::non_canonical);
@@ -307,12 +313,10 @@ private:
         for (std::size_t i = 0; i < n && r.ok(); ++i) {
             const auto skip = r.varint();
             if (floor > last || skip > last - floor) return r.fail(wire::errc::bad_value);
-            block next;
-            next.index = floor + skip;
+            wire::detail::make_room(into.blocks, n);
+            block& next = into.blocks.emplace_back(floor + skip);
             event_block_codec<T>::read(r, mask_in(context, into.origin, next.index), next);
             floor = next.index + 1;
-            wire::detail::make_room(into.blocks, n);
-            into.blocks.push_back(std::move(next));
         }
     }
 
