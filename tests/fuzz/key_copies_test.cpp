@@ -151,6 +151,13 @@ TEST_CASE("so do the keys that a large map copies to search by") {
     check_bound(timed);
 }
 
+TEST_CASE("so do the keys in a large expiring_map's index by stamp") {
+    crdt::expiring_map<words, int, 9> timed;
+    for (int n = 0; n < 2100; ++n)
+        timed.put(ada, static_cast<crdt::stamp_t>(n * 37 % 500), many_words(n, 40), 1);
+    check_bound(timed);
+}
+
 TEST_CASE("so do the copies of values, elements and keys that stand once for each dot") {
     const auto assign = [](auto& cell, auto self) { return cell.assign(self, many_words(0)); };
     check_bound(under_each<crdt::mv_register<words>>(10, assign));

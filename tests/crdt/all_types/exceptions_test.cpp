@@ -377,4 +377,29 @@ TEST_CASE("without memory a log has an event with its count or neither") {
     check(std::uint32_t{1});
 }
 
+TEST_CASE("without memory a log or an expiring_map that is being read stays sound") {
+    const auto check = []<class S>(const S& written) {
+        const auto bytes = wire::encode_nested(written);
+        const auto read = [&](S& s) {
+            wire::reader r(bytes);
+            s.read(r);
+        };
+        S state;
+        for (std::size_t allowed = 0; runs_out(state, allowed, read); ++allowed) {
+            S again;
+            REQUIRE(wire::decode_nested(wire::encode_nested(state), again));
+            REQUIRE(again.size() == state.size());
+        }
+        CHECK(state == written);
+    };
+    crdt::event_log<item> log;
+    crdt::expiring_map<item, item, 3> timed;
+    for (int n = 0; n < 3; ++n) {
+        log.append(n == 0 ? a : b, 1, item(n));
+        timed.put(a, 1, item(n), item(n), 2);
+    }
+    check(log);
+    check(timed);
+}
+
 } // namespace exceptions_test
