@@ -54,7 +54,9 @@ public:
     }
     /// Copies a long block without first filling its place with zeros.
     [[gnu::noinline]] void append(std::span<const std::byte> bytes) {
-        if (is_inline()) reserve(bytes.size());
+        // If insert() had to grow the vector, it would copy the bytes one by one.
+        if (is_inline() || size_ + bytes.size() > heap_.capacity())
+            reserve(bytes.size() > size_ ? bytes.size() : size_);
         heap_.resize(size_);
         room_ = size_;
         heap_.insert(heap_.end(), bytes.data(), bytes.data() + bytes.size());
