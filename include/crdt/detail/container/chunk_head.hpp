@@ -12,6 +12,7 @@
 #include <initializer_list>
 #include <memory>
 #include <string>
+#include <string_view>
 
 namespace joinery::crdt::detail {
 
@@ -44,8 +45,9 @@ class chunk_head<std::string> {
 
 public:
     struct sought {
-        explicit sought(const std::string& of) : key(of), first(words_of(of)) {}
-        const std::string& key;
+        [[gnu::always_inline]] explicit sought(std::string_view of)
+            : key(of), first(words_of(of)) {}
+        std::string_view key;
         words first;
     };
 
@@ -66,7 +68,7 @@ public:
 
 private:
     /// The first character is the most significant; zeros follow the last.
-    static words words_of(const std::string& key) {
+    [[gnu::always_inline]] static words words_of(std::string_view key) {
         const char* const text = key.data();
         const std::size_t n = key.size();
         if (n <= 8) return {first_word(text, n), 0, 0};
@@ -83,7 +85,7 @@ private:
 /// The first of n slots whose key is not below `key`. Each comparison waits for characters that lie
 /// elsewhere, and loading those of all slots takes longer still, so three are loaded at a time.
 template <class Slot>
-std::size_t place_of_string(const Slot* first, std::size_t n, const std::string& key) {
+std::size_t place_of_string(const Slot* first, std::size_t n, std::string_view key) {
     for (std::size_t i = 0; i < n; ++i) containers::prefetch(&*first[i]);
     std::size_t from = 0;
     for (bool fetches = true; n != 0; fetches = !fetches) {

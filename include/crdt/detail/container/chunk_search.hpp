@@ -30,8 +30,8 @@ class chunk_search {
     using sought = typename head::sought;
 
 public:
-    [[gnu::noinline]] static spot find(const Map& in, const key_type& key) {
-        if (!in.tree_) return find_among(in.first_of(0, 0), in.size_of(0, 0), {}, key);
+    [[gnu::noinline]] static spot find(const Map& in, key_view<key_type> key) {
+        if (!in.tree_) return find_in_cache(in.first_of(0, 0), in.size_of(0, 0), {}, key);
         const sought wanted(key);
         const bool is_large = in.is_large();
         place at = is_large ? chunk_in_large(in, wanted) : chunk_in_small(in, wanted);
@@ -45,6 +45,7 @@ public:
         } else if (is_large) {
             detail::prefetch_slots(here.data(), here.size());
         }
+        if (is_text<key_type> && !is_large) return find_in_cache(here.data(), here.size(), at, key);
         return find_among(here.data(), here.size(), at, key);
     }
 
@@ -156,14 +157,33 @@ private:
     }
 
     [[gnu::always_inline]] static spot find_among(const slot* first, std::size_t n, place at,
-                                                  const key_type& key) {
+                                                  key_view<key_type> key) {
         at.index = index_among(first, n, key);
         const bool is_there = at.index != n && !detail::key_less(key, (*first[at.index]).first);
         return {is_there ? const_cast<entry*>(&*first[at.index]) : nullptr, at};
     }
+    /// The same for a small map. Strings are compared without prefetches, until one is equal.
+    [[gnu::always_inline]] static spot find_in_cache(const slot* first, std::size_t n, place at,
+                                                     key_view<key_type> key) {
+        if constexpr (is_text<key_type>) {
+            for (at.index = 0; at.index != n;) {
+                const std::size_t middle = (at.index + n) / 2;
+                const text_order order = detail::order_of((*first[middle]).first, key);
+                if (order.a == order.b)
+                    return {const_cast<entry*>(&*first[middle]), {at.twig, at.chunk, middle}};
+                if (order.a < order.b)
+                    at.index = middle + 1;
+                else
+                    n = middle;
+            }
+            return {nullptr, at};
+        } else {
+            return find_among(first, n, at, key);
+        }
+    }
     /// The first of n slots whose key is not below `key`.
     [[gnu::always_inline]] static std::size_t index_among(const slot* first, std::size_t n,
-                                                          const key_type& key) {
+                                                          key_view<key_type> key) {
         if constexpr (std::is_same_v<key_type, std::string>) {
             return place_of_string(first, n, key);
         } else {

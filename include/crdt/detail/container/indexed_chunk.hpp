@@ -5,21 +5,25 @@
 #include "compare_keys.hpp"
 
 #include <array>
+#include <bit>
 #include <cstddef>
 #include <cstdint>
 #include <cstring>
-#include <string>
+#include <string_view>
 #include <utility>
 
 namespace joinery::crdt::detail {
 
-inline unsigned char fingerprint_of(const std::string& key) {
+[[gnu::always_inline]] inline unsigned char fingerprint_of(std::string_view key) {
     constexpr std::uint64_t odd = 0x9e3779b97f4a7c15U;
     const std::size_t n = key.size();
     std::uint64_t hash = n < 8 ? first_word(key.data(), n) : word_at<std::uint64_t>(&key[n - 8]);
     hash = (hash ^ n) * odd;
-    for (std::size_t at = 0; at + 8 < n; at += 8)
-        hash = (hash ^ hash >> 32U ^ word_at<std::uint64_t>(&key[at])) * odd;
+    for (std::size_t at = 8; at < n; at += 8) {
+        std::uint64_t word = 0; // in any order of bytes, since a fingerprint stays in memory
+        std::memcpy(&word, &key[at - 8], sizeof word);
+        hash = (std::rotl(hash, 32) ^ word) * odd;
+    }
     return static_cast<unsigned char>(hash >> 56U);
 }
 
@@ -44,14 +48,14 @@ public:
     }
 
     /// The only entry that is worth comparing with `key` before a search; null if there is none.
-    const Slot* guess(const std::string& key) const {
+    [[gnu::always_inline]] const Slot* guess(std::string_view key) const {
         const void* const found = std::memchr(prints_.data(), fingerprint_of(key), this->size());
         if (found == nullptr) return nullptr;
         return this->data() + (static_cast<const unsigned char*>(found) - prints_.data());
     }
 
     /// Called before an entry is inserted.
-    void index_new(std::size_t at, const std::string& key) {
+    void index_new(std::size_t at, std::string_view key) {
         unsigned char* const print = prints_.data() + at;
         if (at != this->size()) std::memmove(print + 1, print, this->size() - at);
         *print = fingerprint_of(key);

@@ -152,7 +152,7 @@ public:
     bool contains(const K& key) const { return entry_of(key) != nullptr; }
     /// find() and lower_bound() without the cost of an iterator.
     const value_type* entry_of(const K& key) const { return search::find(*this, key).entry; }
-    spot seek(const K& key) { return search::find(*this, key); }
+    spot seek(key_view<K> key) { return search::find(*this, key); }
     /// The entry of a map that has never had more than one, such as the usual delta; else null.
     value_type* lone() { return lone_ ? &**lone_ : nullptr; }
     const value_type* lone() const { return lone_ ? &**lone_ : nullptr; }
