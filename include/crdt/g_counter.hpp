@@ -49,7 +49,7 @@ public:
         if (mine != nullptr)
             *mine = after;
         else
-            slots_.insert(place, self, after);
+            add_slot(place, self, after);
         return delta;
     }
 
@@ -79,6 +79,12 @@ public:
 
     g_counter() = default;
     friend bool operator==(const g_counter&, const g_counter&) = default;
+
+private:
+    // Out of line, so that increment is small enough to be inlined, and an unused delta vanishes.
+    [[gnu::noinline]] void add_slot(place_hint place, replica_id id, std::uint64_t count) {
+        slots_.insert(place, id, count);
+    }
 };
 
 } // namespace joinery::crdt

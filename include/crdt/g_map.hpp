@@ -19,6 +19,7 @@
 #include <algorithm>
 #include <concepts>
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <string_view>
 #include <tuple>
@@ -93,6 +94,30 @@ public:
             delta.writes_.add_one();
         }
         return delta;
+    }
+
+    /// Calls f(value) on the value under `key` and builds no delta, for a map that is sent whole.
+    /// f may call any number of mutators. A std::string key is passed as a std::string_view, and
+    /// copied only if it is new. If anything throws, a new key stays absent, and a known one keeps
+    /// what f has done so far. Precondition: f changes nothing else of the map.
+    template <class F>
+    void update_in_place(detail::key_view<K> key, F f) {
+        static_assert(!detail::has_signature<F, std::invoke_result_t<F&, L&>, L>,
+                      "f takes the value by reference, or its change would be lost");
+        const auto at = values_.seek(key);
+        if (at.entry == nullptr) return add_in_place(at, key, f);
+        count_write_in_place();
+        const auto erase_if_bottom = [&] {
+            if (crdt::equal(at.entry->second, detail::bottom_of<L>())) [[unlikely]]
+                values_.erase(at);
+        };
+        try {
+            static_cast<void>(f(at.entry->second));
+        } catch (...) {
+            erase_if_bottom();
+            throw;
+        }
+        erase_if_bottom();
     }
 
     /// What many updates would change, without changing anything here: for each of `items`, pairs
@@ -173,9 +198,10 @@ public:
     auto lower_bound(const K& key) const { return values_.lower_bound(key); }
 
     /// See crdt::footprint.
-    gauge footprint(replica_id) const { return writes_.footprint(); }
+    gauge footprint(replica_id) const { return {writes_.footprint()[0], writes_in_place_}; }
     bool explains(const gauge& earlier, const g_map& delta, replica_id) const {
-        return writes_.explains(earlier, delta.writes_, delta.empty());
+        return writes_in_place_ == earlier[1] &&
+               writes_.explains(earlier, delta.writes_, delta.empty());
     }
 
     bool merge(const g_map& other, report* found = nullptr) {
@@ -415,6 +441,19 @@ private:
     using values = detail::ordered_chunks<K, L>;
     using key_and_value = detail::map_entry<K, L>;
 
+    template <class F>
+    [[gnu::noinline]] void add_in_place(const typename values::spot& absent,
+                                        detail::key_view<K> key, F& f) {
+        L fresh{};
+        static_cast<void>(f(fresh));
+        if (crdt::is_bottom(fresh)) return;
+        values_.insert(absent, {K(key), std::move(fresh)});
+        count_write_in_place();
+    }
+    void count_write_in_place() {
+        writes_.add_one();
+        ++writes_in_place_;
+    }
     /// map_values(f), where f gives bottom unless a key leads to one of the ids or is in `asked`.
     g_map cut(entry_id path, const id_set& ids, const g_map& asked,
               containers::function_ref<L(const K&, const L&)> f) const {
@@ -461,6 +500,8 @@ private:
 
     values values_;
     detail::write_count writes_;
+    /// No delta has these, not even one that write_count believes. It is no part of the value.
+    std::uint64_t writes_in_place_ = 0;
 };
 
 } // namespace joinery::crdt

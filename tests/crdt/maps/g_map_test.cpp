@@ -11,6 +11,7 @@
 
 #include <doctest/doctest.h>
 
+#include <crdt/detail/shared/footprint.hpp>
 #include <crdt/entries.hpp>
 #include <crdt/g_counter.hpp>
 #include <crdt/g_map.hpp>
@@ -91,6 +92,86 @@ TEST_CASE("an update that throws changes nothing") {
     CHECK_THROWS_AS(count(m, a, "k", -1), crdt::negative_amount);
     CHECK_THROWS_AS(count(m, a, "new", -1), crdt::negative_amount);
     CHECK(m == before);
+}
+
+TEST_CASE("update_in_place leaves the map that update leaves") {
+    counters updated, in_place;
+    for (int n = 0; n < 3000; ++n) {
+        const std::string line =
+            "a path that is no short string/" + std::to_string(n * n % 701) + " 200";
+        const std::string_view key = std::string_view(line).substr(n % 2 == 0 ? 0 : 31);
+        const std::string_view word = key.substr(0, key.size() - 4); // no NUL follows
+        count(updated, a, std::string(word), n % 3);
+        in_place.update_in_place(word, [n](auto& hits) { hits.increment(a, n % 3); });
+        REQUIRE(in_place.size() == updated.size());
+    }
+    CHECK(wire::encode(in_place) == wire::encode(updated));
+}
+
+TEST_CASE("update_in_place reaches into nested maps, and keeps no bottom value at any level") {
+    crdt::g_map<int, counters> days;
+    const auto change = [&](int day, auto f) {
+        days.update_in_place(day, [&](counters& pages) { pages.update_in_place("/", f); });
+    };
+    change(1, [](crdt::g_counter&) {});
+    CHECK(days.empty());
+    for (const int day : {1, 2, 1}) change(day, [](crdt::g_counter& n) { n.increment(a); });
+    CHECK(days.find(1)->find("/")->value() == 2);
+
+    change(1, [](crdt::g_counter& n) { n = {}; });
+    CHECK(!days.contains(1));
+    const auto reset_and_throw = [](crdt::g_counter& n) {
+        n = {};
+        n.increment(a, -1);
+    };
+    CHECK_THROWS_AS(change(2, reset_and_throw), crdt::negative_amount);
+    CHECK(days.empty());
+}
+
+TEST_CASE("if update_in_place throws, a new key stays absent and a known one keeps its changes") {
+    counters m;
+    count(m, a, "known", 1);
+    const auto count_and_throw = [](crdt::g_counter& n) {
+        n.increment(a);
+        n.increment(a, -1);
+    };
+    for (const char* key : {"known", "new"}) {
+        const crdt::footprint<counters> earlier(m, a);
+        CHECK_THROWS_AS(m.update_in_place(key, count_and_throw), crdt::negative_amount);
+        CHECK(earlier.explains(m, {}) == !m.contains(key));
+    }
+    CHECK(m.size() == 1);
+    CHECK(m.find("known")->value() == 2);
+}
+
+TEST_CASE("a footprint shows that a delta lacks an update in place") {
+    counters m;
+    for (const char* key : {"k", "k", "l"}) {
+        const crdt::footprint<counters> earlier(m, a);
+        m.update_in_place(key, [](crdt::g_counter& n) { n.increment(a); });
+        CHECK(!earlier.explains(m, {}));
+        const counters before = m;
+        const crdt::footprint<counters> later(m, a);
+        const counters delta = count(m, a, "other", 1);
+        CHECK(later.explains(m, delta));
+        CHECK(!earlier.explains(m, delta));
+        CHECK(!earlier.explains(m, crdt::difference(m, before)));
+    }
+}
+
+TEST_CASE("leq and difference find the keys of a map of any size") {
+    counters all;
+    for (int n = 0; n < 600; ++n)
+        if (n % 7 != 6) count(all, a, std::to_string(n), 2);
+    for (const int step : {7, 1, 250, 1000}) {
+        counters some, beyond;
+        for (int n = 0; n < 600; n += step) {
+            count(some, a, std::to_string(n), 1);
+            if (n % 7 == 6) count(beyond, a, std::to_string(n), 1);
+        }
+        CHECK(crdt::leq(some, all) == beyond.empty());
+        CHECK(crdt::difference(some, all) == beyond);
+    }
 }
 
 TEST_CASE("a lifted delta does what the value's delta does") {
