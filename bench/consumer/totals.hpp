@@ -27,7 +27,7 @@ struct two_fields {
 
     void add(crdt::replica_id writer, std::string_view key, std::uint64_t /*amount*/) {
         records.increment(writer);
-        keys.insert(std::string(key));
+        keys.insert(key);
     }
 };
 
@@ -41,7 +41,7 @@ struct four_fields {
 
     void add(crdt::replica_id writer, std::string_view key, std::uint64_t amount) {
         records.increment(writer);
-        keys.insert(std::string(key));
+        keys.insert(key);
         top_keys.insert(writer, key);
         amounts.insert(writer, static_cast<double>(amount));
     }

@@ -1,25 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "detail/counter/distinct_estimate.hpp"
 #include "detail/counter/register_block.hpp"
+#include "detail/counter/register_blocks.hpp"
 #include "detail/late.hpp"
 #include "detail/value/element.hpp"
 #include "detail/value/steady.hpp"
 #include "entries.hpp"
 
-#include <algorithm>
 #include <array>
 #include <bit>
 #include <cmath>
+#include <concepts>
 #include <cstddef>
 #include <cstdint>
-#include <iterator>
-#include <numeric>
-#include <span>
+#include <string>
 #include <string_view>
 #include <tuple>
 #include <utility>
-#include <vector>
 
 namespace joinery::crdt {
 
@@ -50,25 +49,29 @@ public:
 
     /// Counts an element and returns the delta, bottom if its register tells it already.
     hyperloglog add(replica_id, const T& value) {
-        const auto [index, rank] = register_of(value);
-        if (has(index, rank)) return {};
-        return raise(index, rank);
+        const auto [index, rank] = register_of(detail::hash_of(value));
+        if (all_ && all_->blocks.has(index, rank)) return {};
+        return raise_with_delta(index, rank);
     }
     /// The same without the cost of a delta, for a sketch that is sent whole.
     void insert(const T& value) {
-        const auto [index, rank] = register_of(value);
-        if (!has(index, rank)) raise_in_place(index, rank);
+        const auto [index, rank] = register_of(detail::hash_of(value));
+        raise(index, rank);
+    }
+    /// The same for a sketch of strings, without making one.
+    void insert(std::same_as<std::string_view> auto text)
+        requires std::same_as<T, std::string>
+    {
+        const auto [index, rank] = register_of(detail::hash_of_text(text));
+        raise(index, rank);
     }
 
     /// The estimated number of distinct elements, 0 for bottom.
     double value() const {
         if (!all_) return 0;
         if (const double* known = all_->value.get()) return *known;
-        std::array<std::uint64_t, 66> counts{};
-        counts[0] = registers - all_->blocks.size() * block::size;
-        for (const block& b : all_->blocks)
-            for (const auto rank : b.ranks()) ++counts[rank];
-        return *all_->value.offer(estimate(counts));
+        return *all_->value.offer(
+            detail::distinct_estimate(all_->blocks.blocks(), registers, max_rank));
     }
 
     /// The rank in one register. Precondition: index < registers.
@@ -86,10 +89,12 @@ public:
     bool merge(const hyperloglog& other, report* = nullptr) {
         if (!other.all_) return false;
         writes_.add(other.writes_);
-        bool grew = add_missing(*other.all_); // all that can fail
-        for (std::size_t i = 0; i < other.all_->blocks.size(); ++i)
-            grew |= all_->blocks[place(other.all_->indexes[i])].raise(other.all_->blocks[i]);
-        if (grew) all_->note_growth();
+        if (!all_) {
+            all_ = other.all_;
+            return true;
+        }
+        const bool grew = all_->blocks.merge(other.all_->blocks);
+        if (grew) all_->value = {};
         return grew;
     }
     bool leq(const hyperloglog& other) const {
@@ -147,99 +152,57 @@ public:
 
     void write(wire::writer& w) const {
         w.varint(all_ ? all_->blocks.size() : 0);
-        if (!all_) return;
-        if (all_->blocks.size() == block_count &&
-            (all_->floor != 0 || std::all_of(all_->blocks.begin(), all_->blocks.end(),
-                                             [](const block& b) { return b.dense(); })))
-            return w.raw(std::as_bytes(std::span(all_->blocks)));
-        std::size_t floor = 0;
-        for_each([&](std::size_t index, const block& b) {
-            w.varint(index - floor);
-            b.write(w);
-            floor = index + 1;
-        });
+        if (all_) all_->blocks.write(w);
     }
     void read(wire::reader& r) {
-        const auto n = r.count(4, 3 * (sizeof(block) + sizeof(std::uint32_t)));
-        if (n == block_count && read_dense(r)) return;
-        all_.reset();
-        if (n > block_count) return r.fail(wire::errc::bad_value);
-        std::size_t floor = 0;
-        for (std::size_t i = 0; i < n && r.ok(); ++i) {
-            const auto skip = r.varint();
-            if (skip >= block_count - floor) return r.fail(wire::errc::bad_value);
-            block b;
-            b.read(r, max_rank);
-            const auto index = floor + static_cast<std::size_t>(skip);
-            if (r.ok()) put(index, b);
-            floor = index + 1;
-        }
-        if (!r.ok()) all_.reset();
+        const auto n = r.count(4, block_memory);
+        if (n > block_count) r.fail(wire::errc::bad_value);
+        auto all = std::move(all_); // its memory is used again, and an exception leaves bottom
+        if (n == 0 || !r.ok()) return;
+        if (!all) all = content();
+        all->value = {};
+        all->blocks.read(r, n);
+        if (r.ok()) all_ = std::move(all);
     }
 
     friend bool operator==(const hyperloglog& a, const hyperloglog& b) {
         if (!a.all_ || !b.all_) return !a.all_ && !b.all_;
-        return a.all_->indexes == b.all_->indexes && a.all_->blocks == b.all_->blocks;
+        return a.all_->blocks == b.all_->blocks;
     }
 
 private:
     using block = detail::register_block;
     static constexpr std::size_t block_count = registers / block::size;
 
-    /// Blocks with a register that is not 0, and which they are, in order.
     struct content {
-        std::vector<block> blocks;
-        std::vector<std::uint32_t> indexes;
-        detail::late<double> value;  ///< the estimate, if it was asked for since the last change
-        std::uint8_t floor = 0;      ///< no rank is below it, so most adds look at no register
-        std::size_t above_floor = 0; ///< so many blocks are known to have greater ranks alone
-
-        /// O(1) amortised, since ranks only grow.
-        void note_growth() {
-            value = {};
-            while (blocks.size() == block_count && blocks[above_floor].is_above(floor)) {
-                above_floor = (above_floor + 1) % block_count;
-                if (above_floor == 0) ++floor;
-            }
-        }
+        detail::register_blocks<block_count, max_rank> blocks;
+        detail::late<double> value; ///< the estimate, if it was asked for since the last change
     };
+    /// What a reader is charged for each block. The first one brings the content with it.
+    static constexpr std::size_t block_memory = sizeof(content) + wire::detail::block_memory;
 
-    static std::pair<std::size_t, std::uint8_t> register_of(const T& value) {
-        const auto hash = detail::hash_of(value);
+    static std::pair<std::size_t, std::uint8_t> register_of(std::uint64_t hash) {
         const auto zeros =
             std::countl_zero(hash << Precision | std::uint64_t{1} << (Precision - 1));
         return {static_cast<std::size_t>(hash >> (64 - Precision)),
                 static_cast<std::uint8_t>(zeros + 1)};
     }
-    bool has(std::size_t index, std::uint8_t least) const {
-        return (all_ && least <= all_->floor) || rank(index) >= least;
-    }
 
-    [[gnu::noinline]] void raise_in_place(std::size_t index, std::uint8_t rank) {
-        const std::size_t which = index / block::size;
-        const block raised(index % block::size, rank);
-        if (find(which) != nullptr) {
-            all_->blocks[place(which)].raise(raised);
-        } else {
-            const auto at = static_cast<std::ptrdiff_t>(all_ ? place(which) : 0);
-            put(which, raised);
-            const auto move_last = [at](auto& all) {
-                const auto last = all.back();
-                std::copy_backward(all.begin() + at, all.end() - 1, all.end());
-                *(all.begin() + at) = last;
-            };
-            move_last(all_->blocks);
-            move_last(all_->indexes);
-        }
+    /// Precondition: the caller adds a block if there is none. The first one needs no memory.
+    content& to_change() {
+        if (!all_) [[unlikely]]
+            all_ = content();
+        return *all_;
+    }
+    void raise(std::size_t index, std::uint8_t rank) {
+        if (!to_change().blocks.raise(index, rank)) return;
         writes_.add_one();
-        all_->note_growth();
+        all_->value = {};
     }
-
-    [[gnu::noinline]] hyperloglog raise(std::size_t index, std::uint8_t rank) {
+    [[gnu::noinline]] hyperloglog raise_with_delta(std::size_t index, std::uint8_t rank) {
         hyperloglog delta;
-        delta.put(index / block::size, block(index % block::size, rank));
-        delta.writes_.add_one();
-        merge(delta);
+        delta.raise(index, rank);
+        raise(index, rank);
         return delta;
     }
 
@@ -248,90 +211,11 @@ private:
     }
     template <class F>
     void for_each(F f) const {
-        if (!all_) return;
-        for (std::size_t i = 0; i < all_->blocks.size(); ++i)
-            f(std::size_t{all_->indexes[i]}, all_->blocks[i]);
+        if (all_) all_->blocks.for_each(f);
     }
-    /// Where the first block is that is not before this one. Precondition: there are some.
-    std::size_t place(std::size_t index) const {
-        const auto& all = all_->indexes;
-        if (all.size() == block_count) return index;
-        return static_cast<std::size_t>(std::lower_bound(all.begin(), all.end(), index) -
-                                        all.begin());
-    }
-    const block* find(std::size_t index) const {
-        if (!all_) return nullptr;
-        if (all_->indexes.size() == block_count) return &all_->blocks[index];
-        const auto at = place(index);
-        return at != all_->indexes.size() && all_->indexes[at] == index ? &all_->blocks[at]
-                                                                        : nullptr;
-    }
+    const block* find(std::size_t index) const { return all_ ? all_->blocks.find(index) : nullptr; }
     /// Puts a block behind all others.
-    void put(std::size_t index, const block& b) {
-        if (!all_) {
-            content first;
-            first.blocks.push_back(b);
-            first.indexes.push_back(static_cast<std::uint32_t>(index));
-            all_ = std::move(first);
-            return;
-        }
-        all_->blocks.push_back(b);
-        try {
-            all_->indexes.push_back(static_cast<std::uint32_t>(index));
-        } catch (...) {
-            all_->blocks.pop_back();
-            throw;
-        }
-    }
-
-    /// Puts the blocks of another one that are not here; true if there were any.
-    bool add_missing(const content& other) {
-        const auto here = [&](std::uint32_t index) { return find(index) != nullptr; };
-        if (all_ && std::all_of(other.indexes.begin(), other.indexes.end(), here)) return false;
-        content both;
-        const content none;
-        const content& mine = all_ ? *all_ : none;
-        std::set_union(mine.indexes.begin(), mine.indexes.end(), other.indexes.begin(),
-                       other.indexes.end(), std::back_inserter(both.indexes));
-        both.blocks.resize(both.indexes.size());
-        for (std::size_t i = 0, at = 0; i < mine.indexes.size(); ++i, ++at) {
-            while (both.indexes[at] != mine.indexes[i]) ++at;
-            both.blocks[at] = mine.blocks[i];
-        }
-        all_ = std::move(both);
-        return true;
-    }
-
-    /// Reads all blocks at once if each of them has words. If not, the caller must drop the state.
-    bool read_dense(wire::reader& r) {
-        const auto bytes = block_count * sizeof(block);
-        if (r.left() < bytes) return false;
-        if (!all_ || all_->blocks.size() != block_count) {
-            content all;
-            all.blocks.resize(block_count);
-            all.indexes.resize(block_count);
-            std::iota(all.indexes.begin(), all.indexes.end(), 0U);
-            all_ = std::move(all);
-        }
-        const bool full = block::copy_and_test(r.ahead().first(bytes), all_->blocks.data());
-        if (!full && !block::are<max_rank>(r.ahead().first(bytes))) return false;
-        r.raw(bytes);
-        all_->value = {};
-        all_->floor = full ? 1 : 0;
-        all_->above_floor = 0;
-        return true;
-    }
-
-    // counts[k] registers have rank k; those at max_rank may stand for any greater rank.
-    static double estimate(const std::array<std::uint64_t, 66>& counts) {
-        const auto m = static_cast<double>(registers);
-        const auto count = [&](std::size_t k) { return static_cast<double>(counts[k]); };
-        if (counts[0] == registers) return 0;
-        double z = m * detail::ertl_tau(1 - count(max_rank) / m);
-        for (std::size_t k = max_rank - 1U; k >= 1; --k) z = 0.5 * (z + count(k));
-        z += m * detail::ertl_sigma(count(0) / m);
-        return m * m / (2 * std::log(2.0) * z);
-    }
+    void put(std::size_t index, const block& b) { to_change().blocks.append(index, b); }
 
     detail::boxed_optional<content> all_;
     detail::write_count writes_;

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 // Has generated cases.
+#include <algorithm>
 #include <cmath>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include <doctest/doctest.h>
@@ -50,6 +52,39 @@ errors measure(std::uint64_t n, std::uint64_t trials) {
     return {sum / count, std::sqrt(squares / count)};
 }
 
+using two_blocks = crdt::hyperloglog<std::uint64_t, 7>;
+
+// The bytes of a sketch with these ranks, written register by register.
+std::vector<std::byte> bytes_of(const std::vector<unsigned>& ranks) {
+    wire::writer w;
+    w.varint(ranks.size() / 64);
+    for (auto block = ranks.begin(); block != ranks.end(); block += 64) {
+        const auto occupied = 64 - std::count(block, block + 64, 0U);
+        w.varint(0);
+        w.u8(static_cast<std::uint8_t>(occupied));
+        for (unsigned offset = 0; offset < 64 && occupied < 24; ++offset) {
+            if (block[offset] == 0) continue;
+            w.u8(static_cast<std::uint8_t>(offset << 6U | block[offset]));
+            w.u8(static_cast<std::uint8_t>(offset >> 2U));
+        }
+        for (unsigned plane = 0; plane < 6 && occupied >= 24; ++plane) {
+            std::uint64_t word = 0;
+            for (unsigned offset = 0; offset < 64; ++offset)
+                word |= std::uint64_t{block[offset] >> plane & 1U} << offset;
+            w.fixed64(word);
+        }
+    }
+    return w.take();
+}
+
+// Every `step`th register has a rank, and all ranks occur.
+std::vector<unsigned> ranks_of(unsigned step, unsigned seed) {
+    std::vector<unsigned> ranks(two_blocks::registers);
+    for (unsigned i = seed % step; i < ranks.size(); i += step)
+        ranks[i] = 1 + static_cast<unsigned>(wire::mix(seed, i) % two_blocks::max_rank);
+    return ranks;
+}
+
 template <class S, class Body>
 wire::errc refusal(Body body) {
     wire::writer w;
@@ -72,6 +107,72 @@ TEST_CASE("insert has the effect of add") {
         if (i % 50 == 0) REQUIRE(inserted.value() == added.value());
     }
     CHECK(wire::encode(inserted) == wire::encode(added));
+}
+
+TEST_CASE("a string_view counts as its string") {
+    for (const std::size_t length : {0U, 5U, 127U, 128U, 300U}) {
+        const std::string text(length, 'x');
+        crdt::hyperloglog<std::string> inserted;
+        inserted.insert(std::string_view(text));
+        CHECK(inserted == crdt::hyperloglog<std::string>().add(a, text));
+    }
+}
+
+TEST_CASE("all ranks are read, merged and written, in lists and in words") {
+    for (unsigned seed = 0; seed < 64; ++seed) {
+        CAPTURE(seed);
+        auto ranks = ranks_of(1 + seed % 8, seed);
+        const auto others = ranks_of(1 + seed / 8, seed + 100);
+        two_blocks mine, theirs;
+        REQUIRE(wire::decode_nested(bytes_of(ranks), mine));
+        REQUIRE(wire::decode_nested(bytes_of(others), theirs));
+        CHECK(wire::encode_nested(mine) == bytes_of(ranks));
+        mine.merge(theirs);
+        for (std::size_t i = 0; i < ranks.size(); ++i) {
+            ranks[i] = std::max(ranks[i], others[i]);
+            REQUIRE(mine.rank(i) == ranks[i]);
+        }
+        CHECK(wire::encode_nested(mine) == bytes_of(ranks));
+    }
+}
+
+TEST_CASE("the estimate counts the registers of each rank, also if all have the same") {
+    using block = crdt::detail::register_block;
+    for (const unsigned kinds : {1U, 16U, 59U}) {
+        std::vector<block> blocks(crdt::detail::blocks_per_batch);
+        crdt::detail::rank_counts expected{}, found{};
+        for (std::size_t i = 0; i < 64 * blocks.size(); ++i) {
+            const auto rank = static_cast<std::uint8_t>(1 + wire::mix(i) % kinds);
+            blocks[i / 64].set(i % 64, rank);
+            ++expected.at(rank);
+        }
+        crdt::detail::count_ranks(blocks, found);
+        CHECK(found == expected);
+    }
+}
+
+TEST_CASE("sparse sketches merge block by block, wherever the missing blocks belong") {
+    for (std::uint64_t mine = 1; mine < 400; mine *= 3)
+        for (std::uint64_t theirs = 1; theirs < 400; theirs *= 3) {
+            const auto overlap = std::min(mine, theirs) / 2;
+            auto joined = of<sketch>(0, mine);
+            CHECK(joined.merge(of<sketch>(mine - overlap, mine + theirs)));
+            CHECK(joined == of<sketch>(0, mine + theirs));
+        }
+}
+
+TEST_CASE("a list whose offsets do not ascend within its block is refused") {
+    const auto list = [](std::uint16_t first, std::uint16_t second) {
+        return refusal<sketch>([=](wire::writer& w) {
+            for (const unsigned head : {1U, 0U, 2U}) w.varint(head);
+            w.fixed32(first | std::uint32_t{second} << 16U);
+        });
+    };
+    CHECK(list(5 * 64 + 8, 63 * 64 + 1) == wire::errc::none);
+    CHECK(list(5 * 64 + 1, 5 * 64 + 2) == wire::errc::non_canonical);
+    CHECK(list(5 * 64 + 1, 4 * 64 + 1) == wire::errc::non_canonical);
+    CHECK(list(5 * 64 + 1, 64 * 64 + 1) == wire::errc::non_canonical);
+    CHECK(list(5 * 64 + 8, 6 * 64) == wire::errc::non_canonical);
 }
 
 TEST_CASE("an element counts once") {
