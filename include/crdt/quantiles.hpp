@@ -14,8 +14,9 @@ namespace joinery::crdt {
 /// State      a quantile_sketch and its version for each replica.
 /// Join       replica by replica, the later version; of equal versions the greater bytes.
 /// Value      total(), the sketches combined, with the error of one: 1/128 of the quantile.
-/// Cost       add and its delta O(buckets), so add batches; insert O(log buckets), as the sketch's
-///            add; reading O(replicas × buckets).
+/// Cost       add and insert O(log buckets), as the sketch's add. A delta is the whole sketch: to
+///            send it, or to keep it beyond the next add, costs O(buckets), so add batches.
+///            Reading O(replicas × buckets).
 /// Source     Masson et al. 2019, DDSketch.
 class quantiles : public detail::replica_sketches<quantiles, quantile_sketch> {
 public:

@@ -34,27 +34,18 @@ public:
     /// Counts a batch of any size and returns the delta, bottom for an empty batch.
     Self add(replica_id self, const top_sketch<K>& counted) {
         if (counted.max_error() == 0 && counted.value().empty()) return {};
-        return this->change(self, [&](top_sketch<K>& own) {
-            own.set_counters(Counters);
-            own.combine(counted);
-            own.set_counters(Counters);
+        return this->change(self, [&](top_sketch<K>& sketch) {
+            resize_and(sketch, [&](top_sketch<K>& resized) {
+                resized.combine(counted);
+                resized.set_counters(Counters);
+            });
         });
     }
     /// Counts a string of any bytes and returns the delta.
-    Self add(replica_id self, std::string_view text) {
-        return this->change(self, [&](top_sketch<K>& own) {
-            own.set_counters(Counters);
-            own.add(text);
-        });
-    }
+    Self add(replica_id self, std::string_view text) { return this->change(self, adding(text)); }
     /// The same without the cost of a delta, for a state that is sent whole.
     void insert(replica_id self, std::string_view text) {
-        this->change_in_place(self, [text](top_sketch<K>& sketch) {
-            if (sketch.chosen_ == Counters)
-                sketch.add(text);
-            else
-                resize_and_add(sketch, text);
-        });
+        this->change_in_place(self, adding(text));
     }
 
     /// See top_sketch.
@@ -64,12 +55,20 @@ public:
     std::string json() const { return this->total().json(); }
 
 private:
-    /// Handles the first string, and one after a change of `Counters`. Resizing may drop counts,
-    /// so it works on a copy in case the add throws.
-    [[gnu::noinline]] static void resize_and_add(top_sketch<K>& sketch, std::string_view text) {
+    static auto adding(std::string_view text) {
+        return [text](top_sketch<K>& sketch) {
+            if (sketch.chosen_ == Counters)
+                sketch.add(text);
+            else // the first string, or one after a change of `Counters`
+                resize_and(sketch, [text](top_sketch<K>& resized) { resized.add(text); });
+        };
+    }
+    /// Resizing may drop counts, so this works on a copy in case f throws.
+    template <class F>
+    [[gnu::noinline]] static void resize_and(top_sketch<K>& sketch, F f) {
         top_sketch<K> resized = sketch;
         resized.set_counters(Counters);
-        resized.add(text);
+        f(resized);
         sketch = std::move(resized);
     }
 };
@@ -83,8 +82,8 @@ private:
 /// Join       replica by replica, the later version; of equal versions the greater bytes.
 /// Value      total(), the sketches combined in the order of their ids. Of N strings, a count is
 ///            never too high and at most N / (m + 1) too low.
-/// Cost       add and its delta O(m), so add batches; insert O(length) amortised; reading
-///            O(replicas × m).
+/// Cost       add and insert O(length) amortised. A delta is the whole sketch: to send it, or to
+///            keep it beyond the next add, costs O(m), so add batches. Reading O(replicas × m).
 /// Source     Misra and Gries 1982; Agarwal et al. 2012, Mergeable summaries.
 template <std::size_t K>
 class top : public detail::top_sketches<top<K>, K, (std::max)(10 * K, std::size_t{4096})> {

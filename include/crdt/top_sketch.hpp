@@ -5,6 +5,7 @@
 #include "../wire/reader.hpp"
 #include "../wire/text.hpp"
 #include "../wire/writer.hpp"
+#include "detail/container/compare_keys.hpp"
 #include "detail/counter/capped_sum.hpp"
 #include "detail/counter/text_counts.hpp"
 
@@ -102,9 +103,7 @@ public:
         top_sketch both = *this;
         both.chosen_ = (std::max)(chosen_, other.chosen_);
         both.error_ = detail::capped_sum(error_, other.error_);
-        for (const auto& [text, times] : other.counts_.entries())
-            if (const counts::key key(text); !both.counts_.increase(key, times))
-                both.counts_.insert(key, times);
+        both.counts_.add_all(other.counts_);
         both.lower_to_fit(both.counters());
         *this = std::move(both);
     }
@@ -144,28 +143,27 @@ public:
     bool is_reliable() const { return error_ == 0 || greatest_above(error_).size() == K; }
 
     void write(wire::writer& w) const {
-        auto all = counts_.entries();
-        std::sort(all.begin(), all.end());
         w.varint(error_);
         if (chosen_ != 0) w.varint(max_counters + chosen_);
-        w.varint(all.size());
-        for (const auto& [text, times] : all) {
+        w.varint(counts_.size());
+        counts_.for_each_sorted([&w](std::string_view text, std::uint64_t times) {
             w.varint(text.size());
             w.raw(std::as_bytes(std::span(text.data(), text.size())));
             w.varint(times);
-        }
+        });
     }
     void read(wire::reader& r) {
         *this = {};
         error_ = r.varint();
         const auto n = read_sizes(r);
+        counts_.reserve(n);
         std::string_view last;
         for (std::size_t i = 0; i < n && r.ok(); ++i) {
             const auto bytes = r.raw(r.length());
             const std::string_view text(reinterpret_cast<const char*>(bytes.data()), bytes.size());
             const auto times = r.varint();
             if (times == 0) r.fail(wire::errc::bad_value);
-            if (i != 0 && text <= last) r.fail(wire::errc::non_canonical);
+            if (i != 0 && !detail::key_less(last, text)) r.fail(wire::errc::non_canonical);
             if (r.ok() && r.take_memory(text.size(), 3)) counts_.insert(counts::key(text), times);
             last = text;
         }

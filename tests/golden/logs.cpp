@@ -55,7 +55,7 @@ struct show_type<crdt::top_sketch<K>> {
 template <class Sketch>
 struct show_type<crdt::detail::sketch_slot<Sketch>> {
     static std::string of(const crdt::detail::sketch_slot<Sketch>& slot) {
-        return object({{"version", show(slot.version)}, {"sketch", show(slot.sketch)}});
+        return object({{"version", show(slot.version())}, {"sketch", show(slot.sketch())}});
     }
 };
 

@@ -9,6 +9,7 @@
 #include <new>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include <doctest/doctest.h>
@@ -158,14 +159,29 @@ TEST_CASE("a top_sketch counts a string that it has without asking for memory") 
     CHECK(allocations_of([&] { seen.add(text); }) == 0);
 }
 
-TEST_CASE("top and quantiles insert a value that they have without asking for memory") {
+TEST_CASE("top and quantiles count a value that they have without asking for memory") {
     const auto check = [](auto state, const auto& value) {
         for (const auto writer : {a, b}) state.insert(writer, value);
         CHECK(allocations_of([&] { state.insert(a, value); }) == 0);
+        CHECK(allocations_of([&] { state.add(a, value); }) == 0);
     };
     check(crdt::top<1>(), item().name);
     check(crdt::sized_top<1, 12>(), item().name);
     check(crdt::quantiles(), 1.5);
+}
+
+TEST_CASE("update_in_place asks for memory only for a new key, and adds it whole or not at all") {
+    using counters = crdt::g_map<std::string, crdt::g_counter>;
+    counters all;
+    for (int n = 0; n < 50; ++n) {
+        const std::string key = item(n).name;
+        const auto count = [&](counters& m) {
+            m.update_in_place(std::string_view(key), [](auto& hits) { hits.increment(a); });
+        };
+        check_change("a new key", all, count);
+        count(all);
+        CHECK(allocations_of([&] { count(all); }) == 0);
+    }
 }
 
 TEST_CASE("without memory an insert into top or quantiles changes no byte, and can be retried") {
@@ -257,6 +273,9 @@ TEST_CASE("without memory a set is as it was or as it should be") {
     check_changes<grows>([](grows& s, auto self, int n) { return s.add(self, item(n)); });
     using sketch = crdt::hyperloglog<item, 6>;
     check_changes<sketch>([](sketch& s, auto self, int n) { return s.add(self, item(n)); });
+    using sparse = crdt::hyperloglog<std::uint64_t>;
+    check_changes<sparse>(
+        [](sparse& s, auto self, int n) { return s.add(self, static_cast<std::uint64_t>(n)); });
     using top = crdt::sized_top<1, 0>;
     check_changes<top>([](top& s, auto self, int n) { return s.add(self, item(n).name); });
 }

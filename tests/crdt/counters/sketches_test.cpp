@@ -126,6 +126,33 @@ TEST_CASE("a footprint shows that a delta lacks an insert") {
     check(crdt::top<3>(), "x");
 }
 
+TEST_CASE("a delta and a copy keep their counts when the sketch that they share changes") {
+    const auto check = [](auto state, auto value) {
+        auto delta = state.add(a, value);
+        const auto copy = state;
+        const auto bytes = wire::encode(state);
+        state.add(a, value);
+        state.insert(a, value);
+        CHECK((wire::encode(delta) == bytes && wire::encode(copy) == bytes));
+        delta.insert(a, value);
+        CHECK(wire::encode(copy) == bytes);
+    };
+    check(crdt::quantiles(), 1.0);
+    check(crdt::top<3>(), "x");
+}
+
+TEST_CASE("a top_sketch writes its strings in the order of their bytes, whatever they share") {
+    using namespace std::string_literals;
+    for (const auto& prefix : {""s, "/shop/"s}) {
+        crdt::top_sketch<2> seen;
+        for (const auto& rest :
+             {"12345678b"s, "\xff"s, "1\0\0"s, "12345678"s, "1"s, "12345678a"s, "1\0"s, ""s}) {
+            seen.add(prefix + rest);
+            CHECK(copied(seen) == seen); // a reader refuses any other order
+        }
+    }
+}
+
 TEST_CASE("every quantile of three replicas is within 1/128 of the exact one") {
     double worst = 0;
     for (std::uint64_t seed = 1; seed <= 16; ++seed) {

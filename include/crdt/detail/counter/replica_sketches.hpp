@@ -1,11 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../../containers/copy_on_write.hpp"
 #include "../../error.hpp"
 #include "../../g_map.hpp"
 #include "../../replica_id.hpp"
+#include "../value/bottom.hpp"
 #include "slot_lattice.hpp"
 
+#include <cstddef>
 #include <cstdint>
 #include <string_view>
 #include <utility>
@@ -16,36 +19,63 @@ namespace joinery::crdt::detail {
 ///
 /// State      the number of its writes; its sketch. Version 0 has an empty sketch.
 /// Join       the greater (version, canonical bytes of the sketch).
+/// Cost       a copy O(1): it shares the sketch until one of the two changes.
 template <class Sketch>
-struct sketch_slot {
+class sketch_slot {
+public:
     static constexpr std::string_view schema_name = "sketch_slot";
-    static constexpr std::uint64_t last_version = (std::uint64_t{1} << 63U) - 1;
 
-    std::uint64_t version = 0;
-    Sketch sketch;
+    sketch_slot() = default;
+    sketch_slot(std::uint64_t version, Sketch sketch)
+        : version_(version), sketch_(std::move(sketch)) {}
+
+    std::uint64_t version() const { return version_; }
+    const Sketch& sketch() const { return sketch_ ? *sketch_ : bottom_of<Sketch>(); }
+
+    /// Calls f(Sketch&) as one write. Throws counter_exhausted. If anything throws, the slot is
+    /// unchanged. Precondition: if f throws, it has not changed the sketch.
+    template <class F>
+    void change(F& f) {
+        if (version_ == last_version) throw counter_exhausted();
+        f(sketch_.to_change());
+        ++version_;
+    }
 
     bool merge(const sketch_slot& other) {
         if (other.leq(*this)) return false;
-        *this = sketch_slot(other); // whole or not at all
+        *this = other;
         return true;
     }
     bool leq(const sketch_slot& other) const {
-        if (version != other.version) return version < other.version;
-        return sketch == other.sketch ||
-               wire::encode_nested(sketch) < wire::encode_nested(other.sketch);
+        if (version_ != other.version_) return version_ < other.version_;
+        return *this == other ||
+               wire::encode_nested(sketch()) < wire::encode_nested(other.sketch());
     }
 
     void write(wire::writer& w) const {
-        w.varint(version);
-        sketch.write(w);
+        w.varint(version_);
+        sketch().write(w);
     }
     void read(wire::reader& r) {
-        version = r.varint();
-        if (version == 0 || version > last_version) r.fail(wire::errc::bad_value);
-        sketch.read(r);
+        version_ = r.varint();
+        if (version_ == 0 || version_ > last_version) r.fail(wire::errc::bad_value);
+        sketch_.reset();
+        if (r.ok() && r.take_memory(sketch_memory)) sketch_.to_change().read(r);
     }
 
-    friend bool operator==(const sketch_slot&, const sketch_slot&) = default;
+    friend bool operator==(const sketch_slot& a, const sketch_slot& b) {
+        return a.version_ == b.version_ &&
+               (a.sketch_.shares_with(b.sketch_) || a.sketch() == b.sketch());
+    }
+
+private:
+    static constexpr std::uint64_t last_version = (std::uint64_t{1} << 63U) - 1;
+    /// The block with a sketch and the number of its owners.
+    static constexpr std::size_t sketch_memory =
+        sizeof(Sketch) + sizeof(std::size_t) + wire::detail::block_memory;
+
+    std::uint64_t version_ = 0;
+    containers::copy_on_write<Sketch> sketch_;
 };
 
 /// The lattice that `Self` makes of a sketch that only adds up.
@@ -66,14 +96,14 @@ public:
     /// All that any replica has counted.
     Sketch total() const {
         Sketch all;
-        for (const auto& entry : this->slots_) all.combine(entry.second.sketch);
+        for (const auto& entry : this->slots_) all.combine(entry.second.sketch());
         return all;
     }
 
     /// See crdt::footprint.
-    gauge footprint(replica_id self) const { return {this->slots_.footprint(self)[0], inserts_}; }
+    gauge footprint(replica_id self) const { return this->slots_.footprint(self); }
     bool explains(const gauge& earlier, const Self& delta, replica_id self) const {
-        return inserts_ == earlier[1] && this->slots_.explains(earlier, delta.slots_, self);
+        return this->slots_.explains(earlier, delta.slots_, self);
     }
 
     Self next_piece(piece_cursor& at) const { return this->lift(this->slots_.next_piece(at)); }
@@ -84,9 +114,9 @@ public:
         const slot* now = this->slots_.find(from);
         const slot* found = before.slots_.find(from);
         const slot& old = found != nullptr ? *found : nothing;
-        if (now != nullptr && now->version > old.version)
-            moved.merge(
-                slot_map::lift(to, {now->version - old.version, now->sketch.since(old.sketch)}));
+        if (now != nullptr && now->version() > old.version())
+            moved.merge(slot_map::lift(
+                to, {now->version() - old.version(), now->sketch().since(old.sketch())}));
         return this->lift(std::move(moved));
     }
 
@@ -95,50 +125,24 @@ public:
     }
 
 protected:
-    /// Calls f(Sketch&) for the replica's own sketch and returns the delta. If anything throws,
-    /// the state is unchanged.
+    /// Calls f(Sketch&) for the replica's own sketch and returns the delta, which shares that
+    /// sketch. See sketch_slot::change.
     template <class F>
     Self change(replica_id self, F f) {
-        return this->lift(this->slots_.update(self, self, [&](slot& own, replica_id) {
-            if (own.version == slot::last_version) throw counter_exhausted();
-            slot next = own;
-            ++next.version;
-            f(next.sketch);
-            own = slot(next);
-            return next;
+        return this->lift(this->slots_.update(self, self, [&](slot& mine, replica_id) {
+            mine.change(f);
+            return mine;
         }));
     }
-
-    /// Leaves the state that change(self, f) leaves, without a delta or a copy. If f throws, it
-    /// must not have changed the sketch.
+    /// The same without a delta.
     template <class F>
     void change_in_place(replica_id self, F f) {
-        // The map lends its values only to calls that build a delta, so this bypasses it.
-        if (auto* found = const_cast<slot*>(this->slots_.find(self))) {
-            if (found->version == slot::last_version) throw counter_exhausted();
-            f(found->sketch);
-            ++found->version;
-        } else {
-            add_slot(self, f);
-        }
-        ++inserts_;
+        this->slots_.update_in_place(self, [&](slot& mine) { mine.change(f); });
     }
 
 private:
     using slot = sketch_slot<Sketch>;
     using slot_map = g_map<replica_id, slot>;
-
-    template <class F>
-    [[gnu::noinline]] void add_slot(replica_id self, F f) {
-        this->slots_.update(self, self, [&](slot& fresh, replica_id) {
-            f(fresh.sketch);
-            fresh.version = 1;
-            return slot{};
-        });
-    }
-
-    /// Counts the changes that no delta has, for footprint(). It is no part of the value.
-    std::uint64_t inserts_ = 0;
 };
 
 } // namespace joinery::crdt::detail

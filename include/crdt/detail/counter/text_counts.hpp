@@ -2,9 +2,11 @@
 #pragma once
 
 #include "../../../wire/hash.hpp"
+#include "../container/compare_keys.hpp"
 #include "capped_sum.hpp"
 
 #include <algorithm>
+#include <bit>
 #include <cstddef>
 #include <cstdint>
 #include <span>
@@ -28,6 +30,7 @@ public:
             : text(value),
               hash(static_cast<std::uint32_t>(
                   wire::content_hash64(std::as_bytes(std::span(value.data(), value.size()))))) {}
+        key(std::string_view value, std::uint32_t known_hash) : text(value), hash(known_hash) {}
 
         std::string_view text;
         std::uint32_t hash;
@@ -61,6 +64,23 @@ public:
         link(size() - 1);
     }
 
+    /// Adds all counts of another one. If it throws, some of them may have been added.
+    void add_all(const text_counts& other) {
+        if (size() == 0) {
+            *this = text_counts(other);
+            return;
+        }
+        for (const counter& c : other.counters_)
+            if (const key k = other.key_of(c); !increase(k, c.count)) insert(k, c.count);
+    }
+
+    /// Makes room for so many counters, their strings apart. Precondition: there are none.
+    void reserve(std::size_t counters) {
+        if (counters == 0) return;
+        index_.resize(std::bit_ceil(2 * counters));
+        counters_.reserve(counters);
+    }
+
     /// Subtracts from all counts and drops the counters that reach 0.
     void lower(std::uint64_t by) {
         std::size_t kept = 0;
@@ -85,13 +105,32 @@ public:
         return all;
     }
 
+    /// Calls f(string, count) in the order of the strings' bytes. It sorts by eight bytes behind
+    /// those that all strings begin with, and so seldom compares the strings.
+    template <class F>
+    void for_each_sorted(F f) const {
+        struct ranked {
+            std::uint64_t word;
+            const counter* of;
+        };
+        std::vector<ranked> all;
+        all.reserve(size());
+        const std::size_t shared = shared_prefix();
+        for (const counter& c : counters_)
+            all.push_back({first_word(text_of(c).data() + shared, c.length - shared), &c});
+        std::sort(all.begin(), all.end(), [this](const ranked& a, const ranked& b) {
+            return a.word != b.word ? a.word < b.word : text_of(*a.of) < text_of(*b.of);
+        });
+        for (const ranked& each : all) f(text_of(*each.of), each.of->count);
+    }
+
     /// The memory for one counter, at most, its string apart.
     static constexpr std::size_t counter_memory = 112;
 
     friend bool operator==(const text_counts& a, const text_counts& b) {
         return a.size() == b.size() &&
                std::all_of(a.counters_.begin(), a.counters_.end(),
-                           [&](const counter& c) { return b.count(key(a.text_of(c))) == c.count; });
+                           [&](const counter& c) { return b.count(a.key_of(c)) == c.count; });
     }
 
 private:
@@ -103,6 +142,17 @@ private:
     };
 
     std::string_view text_of(const counter& c) const { return {texts_.data() + c.at, c.length}; }
+    key key_of(const counter& c) const { return {text_of(c), c.hash}; }
+    /// The number of bytes that all strings begin with.
+    std::size_t shared_prefix() const {
+        if (counters_.empty()) return 0;
+        std::string_view prefix = text_of(counters_.front());
+        for (const counter& c : counters_) {
+            if (text_of(c).starts_with(prefix)) continue;
+            prefix = {prefix.begin(), std::ranges::mismatch(prefix, text_of(c)).in1};
+        }
+        return prefix.size();
+    }
 
     /// The place of a string's counter plus 1, or 0.
     std::size_t find(const key& k) const {
