@@ -108,7 +108,7 @@ public:
         if (at.entry == nullptr) return add_in_place(at, key, f);
         count_write_in_place();
         const auto erase_if_bottom = [&] {
-            if (crdt::equal(at.entry->second, detail::bottom_of<L>())) [[unlikely]]
+            if (crdt::is_bottom(at.entry->second)) [[unlikely]]
                 values_.erase(at);
         };
         try {

@@ -9,6 +9,7 @@
 
 #include <algorithm>
 #include <array>
+#include <bit>
 #include <cstddef>
 #include <string>
 #include <type_traits>
@@ -118,9 +119,15 @@ private:
         return {twig, responsible(in.tree_->twigs[twig].firsts, key), 0};
     }
     [[gnu::always_inline]] static std::size_t responsible(const heads& all, const sought& key) {
+        if (all.size() == 1) return 0;
         const head* at = all.data();
-        for (std::size_t n = all.size(); n > 1; n -= n / 2)
-            at += n / 2 & (static_cast<std::size_t>(at[n / 2].is_above(key)) - 1);
+        const auto pass = [&] [[gnu::always_inline]] (std::size_t n) {
+            at += n & (static_cast<std::size_t>(at[n].is_above(key)) - 1);
+        };
+        // After the first step a power of two is left, which is cheap to halve.
+        std::size_t left = std::bit_floor(all.size() - 1);
+        pass(all.size() - left);
+        while ((left /= 2) != 0) pass(left);
         return static_cast<std::size_t>(at - all.data());
     }
 
