@@ -4,6 +4,7 @@
 #include "detail/counter/distinct_estimate.hpp"
 #include "detail/counter/register_block.hpp"
 #include "detail/counter/register_blocks.hpp"
+#include "detail/counter/register_hash.hpp"
 #include "detail/late.hpp"
 #include "detail/value/element.hpp"
 #include "detail/value/steady.hpp"

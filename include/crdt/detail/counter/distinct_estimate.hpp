@@ -2,6 +2,7 @@
 #pragma once
 
 #include "register_block.hpp"
+#include "word_loops.hpp"
 
 #include <algorithm>
 #include <array>

@@ -86,7 +86,7 @@ public:
             return w.raw(std::as_bytes(blocks()));
         std::array<std::byte, 2048> buffer;
         const std::byte* const limit =
-            buffer.data() + buffer.size() - wire::max_varint - block::most_bytes;
+            buffer.data() + buffer.size() - wire::max_varint - block::write_room;
         std::byte* end = buffer.data();
         std::size_t next = 0;
         for_each([&](std::size_t index, const block& each) {
