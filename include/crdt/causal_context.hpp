@@ -10,6 +10,7 @@
 #include "error.hpp"
 
 #include <algorithm>
+#include <array>
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
@@ -162,6 +163,10 @@ public:
         const auto size = interval_count(), more = other.interval_count();
         if (more == 1) return add(other.first());
         if (more == 0) return false;
+        if (size == 0 && more > few) {
+            *this = causal_context(other);
+            return true;
+        }
         if (!many_ && other.intervals_ == intervals_ && !other.many_) return false;
         if (size + more > few_intervals && more * 8 < size) return merge_few(other);
         if (more <= few && !many_) {
@@ -204,9 +209,11 @@ public:
     /// The dots here that `known` lacks.
     causal_context difference(const causal_context& known) const {
         causal_context rest;
+        if (intervals_.size() > few && !known.many_ && intervals_ == known.intervals_) return rest;
+        std::size_t passed = 0;
         for_each([&](const interval& i) {
             auto from = i.first;
-            known.for_each_in(i.replica, i.first, i.last, [&](const interval& there) {
+            known.for_each_overlap(i, passed, [&](const interval& there) {
                 if (from < there.first) rest.append({i.replica, from, there.first - 1});
                 from = there.last + 1;
             });
@@ -218,8 +225,9 @@ public:
     /// The dots both have.
     causal_context intersection(const causal_context& other) const {
         causal_context both;
+        std::size_t passed = 0;
         for_each([&](const interval& i) {
-            other.for_each_in(i.replica, i.first, i.last, [&](const interval& there) {
+            other.for_each_overlap(i, passed, [&](const interval& there) {
                 both.append(
                     {i.replica, (std::max)(i.first, there.first), (std::min)(i.last, there.last)});
             });
@@ -377,19 +385,25 @@ private:
         for (std::size_t i = 0; i < all.size(); ++i)
             replicas += i == 0 || all[i].replica != all[i - 1].replica;
         w.varint(replicas);
-        for (auto at = all.begin(); at != all.end();) {
-            const auto id = at->replica;
-            auto end = at;
-            while (end != all.end() && end->replica == id) ++end;
-            w.fixed64(id.value);
-            w.varint(static_cast<std::uint64_t>(end - at));
-            // The next interval begins two counters after the last one at the earliest.
-            for (std::uint64_t floor = 1; at != end; ++at) {
-                w.varint(at->first - floor);
-                w.varint(at->last - at->first);
-                floor = at->last + 2;
+        // Through a buffer on the stack, since each call of the writer costs more than its bytes.
+        constexpr std::size_t batch = 256;
+        std::array<std::byte, batch + 8 + 3 * wire::max_varint> bytes;
+        std::size_t used = 0;
+        std::uint64_t floor = 1;
+        for (auto at = all.begin(), end = at; at != all.end(); ++at) {
+            if (at == end) {
+                while (end != all.end() && end->replica == at->replica) ++end;
+                wire::detail::store_le(&bytes[used], at->replica.value);
+                used +=
+                    8 + wire::store_varint(&bytes[used + 8], static_cast<std::uint64_t>(end - at));
+                floor = 1;
             }
+            used += wire::store_varint(&bytes[used], at->first - floor);
+            used += wire::store_varint(&bytes[used], at->last - at->first);
+            floor = at->last + 2; // the next interval cannot begin earlier
+            if (used >= batch) w.raw({bytes.data(), std::exchange(used, 0)});
         }
+        w.raw({bytes.data(), used});
     }
 
     iterator begin() const { return intervals_.begin(); }
@@ -425,6 +439,20 @@ private:
             return dot{all[i].replica, all[i].last} < dot{id, counter};
         };
         return all + detail::partition_place(intervals_.size(), ends_before);
+    }
+
+    /// for_each_in() for ascending intervals. It looks behind the `passed` ones before it searches.
+    template <class F>
+    void for_each_overlap(const interval& i, std::size_t& passed, F f) const {
+        if (many_) return for_each_in(i.replica, i.first, i.last, f);
+        const auto ends_before = [&](iterator at) {
+            return at != intervals_.end() && dot{at->replica, at->last} < dot{i.replica, i.first};
+        };
+        iterator at = begin() + passed;
+        if (ends_before(at) && ends_before(++at)) at = reaching(i.replica, i.first);
+        passed = static_cast<std::size_t>(at - begin());
+        for (; at != intervals_.end() && at->replica == i.replica && at->first <= i.last; ++at)
+            f(*at);
     }
 
     /// The intervals from..to, which an added one covers or touches, become one with it.
