@@ -18,12 +18,16 @@ public:
 
     template <class F>
     void tell(entry_id path, F& f) const {
-        if (tell_by_entry(path, f)) return;
+        if (tell_additions(path, f) || tell_by_entry(path, f)) return;
         if constexpr (keyed_store<Store>) tell_by_key(path, f);
     }
 
 private:
     using view = typename Store::view;
+
+    static constexpr auto version = [](const view& v, auto for_dots) {
+        return entry_version(v, for_dots);
+    };
 
     /// Calls f(dot, view, whether it comes) for each dot that the merge adds or takes away. One
     /// that it replaces does both.
@@ -39,6 +43,28 @@ private:
         mine_.for_each_in(their_seen_, [&](const dot& d, const view& v) {
             if (!theirs_.holds(d)) f(d, v, false);
         });
+    }
+
+    /// Returns false without calling f unless there are many dots, all unseen, under short keys.
+    template <class F>
+    bool tell_additions(entry_id path, F& f) const {
+        if (has_spellings<view> || theirs_.dot_count() < 16) return false;
+        if (!their_seen_.intersection(seen_).empty()) return false;
+        bool has_long_key = false;
+        theirs_.for_each_leaf([&](const view& v) {
+            has_long_key = has_long_key || names_by_key<Store>::has_long_key(v);
+        });
+        if (has_long_key) return false;
+        const auto stays = [](const dot&, const view&) { return true; };
+        theirs_.for_each_leaf([&](const view& named) {
+            const auto their_dots = [&](auto each) { theirs_.for_leaf(named, each); };
+            if (!mine_.has_leaf(named))
+                return tell_entry(f, path, named, wire::digest{}, entry_version(named, their_dots));
+            added_dots<view> added;
+            their_dots([&](const dot& d, const view& v) { added.emplace_back(d, v); });
+            detail::tell_change(mine_, named, added, stays, version, path, f);
+        });
+        return true;
     }
 
     /// Returns false without calling f if a key is long.
@@ -57,9 +83,6 @@ private:
             if (!their_seen_.contains(d)) return true;
             const auto other = theirs_.at(d);
             return other && compare_views(v, *other) >= 0;
-        };
-        const auto version = [](const view& v, auto for_dots) {
-            return entry_version(v, for_dots);
         };
         for (const auto& [name, added] : named)
             detail::tell_change(mine_, name.view, added, stays, version, path, f);
