@@ -341,6 +341,10 @@ public:
     }
     /// See detail::next_piece.
     g_map next_piece(detail::piece_cursor& at) const {
+        if (at.seeks_last()) {
+            if (!empty()) at.pause_at_last(values_.back().first);
+            return {};
+        }
         const auto from = at.resume<K>();
         auto entry = from ? values_.lower_bound(*from) : values_.begin();
         if (from && (entry == values_.end() || *from < entry->first)) at.skip_inner();

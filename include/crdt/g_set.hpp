@@ -127,6 +127,10 @@ public:
     }
     /// See detail::next_piece.
     g_set next_piece(detail::piece_cursor& at) const {
+        if (at.seeks_last()) {
+            if (!empty()) at.pause_at_last(*std::prev(elements_.end()));
+            return {};
+        }
         const auto from = at.resume<T>();
         auto value = from ? elements_.lower_bound(*from) : elements_.begin();
         g_set piece;

@@ -145,6 +145,7 @@ public:
         });
     }
     tree fragment(entry_id at, const id_set& ids) const { return tree(moves_.fragment(at, ids)); }
+    tree next_piece(detail::piece_cursor& at) const { return tree(moves_.next_piece(at)); }
     tree renamed(const tree& known, replica_id from, replica_id to) const {
         return tree(moves_.renamed(known.moves_, from, to));
     }

@@ -161,6 +161,9 @@ public:
         struct remaining {
             std::size_t keys;
             std::uint64_t digest;
+
+            void write(wire::writer& w) const { w.varint(keys), w.fixed64(digest); }
+            void read(wire::reader& r) { keys = wire::as_size(r.varint()), digest = r.fixed64(); }
         };
         const auto left = at.resume<remaining>();
         const std::size_t to = left ? left->keys : table_.size();

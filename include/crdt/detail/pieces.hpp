@@ -9,7 +9,9 @@
 #include <algorithm>
 #include <cstddef>
 #include <memory>
+#include <optional>
 #include <utility>
+#include <vector>
 
 namespace joinery::crdt::detail {
 
@@ -27,22 +29,62 @@ public:
         paused_ = false;
     }
 
+    /// Any bytes are a safe cursor: a container that cannot read its place begins anew.
+    void write(wire::writer& w) const {
+        for (const place& each : places_) {
+            const std::size_t start = w.begin_sized();
+            each.write(w, each.value.get());
+            w.end_sized(start);
+        }
+    }
+    void read(wire::reader& r) {
+        *this = {};
+        while (r.ok() && r.left() != 0) {
+            const auto encoded = r.raw(r.length());
+            places_.push_back({std::make_shared<const bytes>(encoded.begin(), encoded.end()),
+                               write_received, true});
+        }
+    }
+    /// At the greatest key of a sorted container; nothing for an empty one, or another type.
+    template <class S>
+    static std::optional<piece_cursor> at_last_key(const S& s) {
+        piece_cursor at;
+        at.begin_piece(1);
+        at.seeks_last_ = true;
+        s.next_piece(at);
+        if (at.seeks_last_) return std::nullopt;
+        return at;
+    }
+
     // For containers. Each calls resume() first, and pause() last if it has more.
 
     /// Where this container goes on; null at its beginning.
     template <class Place>
     std::shared_ptr<const Place> resume() {
         if (places_.empty()) return nullptr;
-        auto place = std::static_pointer_cast<const Place>(places_.back());
+        const place last = std::move(places_.back());
         places_.pop_back();
-        return place;
+        if (!last.is_encoded) return std::static_pointer_cast<const Place>(last.value);
+        auto decoded = std::make_shared<Place>();
+        const auto& encoded = *static_cast<const bytes*>(last.value.get());
+        return wire::decode_nested(encoded, *decoded, {.max_memory = 0}) ? decoded : nullptr;
     }
     /// The value that the last piece ended in is gone.
     void skip_inner() { places_.clear(); }
     template <class Place>
     void pause(const Place& at) {
-        places_.push_back(std::make_shared<const Place>(at));
+        const auto write_place = [](wire::writer& w, const void* value) {
+            wire::put(w, *static_cast<const Place*>(value));
+        };
+        places_.push_back({std::make_shared<const Place>(at), write_place});
         paused_ = true;
+    }
+    /// If so, a sorted container cuts nothing, and calls pause_at_last() unless it is empty.
+    bool seeks_last() const { return seeks_last_; }
+    template <class Key>
+    void pause_at_last(const Key& last) {
+        pause(last);
+        seeks_last_ = false;
     }
     /// Whether the piece has ended inside the value that was cut last, or before it.
     bool paused() const { return paused_; }
@@ -57,10 +99,22 @@ private:
     template <class S>
     friend S next_piece(const S& s, piece_cursor& at, std::size_t entries);
 
-    containers::column<std::shared_ptr<const void>> places_;
+    using bytes = std::vector<std::byte>;
+    struct place {
+        std::shared_ptr<const void> value; ///< a container's own type, or bytes that were read
+        void (*write)(wire::writer&, const void* value);
+        bool is_encoded = false;
+    };
+
+    static void write_received(wire::writer& w, const void* value) {
+        w.raw(*static_cast<const bytes*>(value));
+    }
+
+    containers::column<place> places_;
     std::size_t room_ = 0;
     bool paused_ = false;
     bool done_ = false;
+    bool seeks_last_ = false;
 };
 
 /// Whether a value may be divided among pieces.
