@@ -109,16 +109,24 @@ concept decodes_brief =
     has_brief_form<T> && std::is_nothrow_default_constructible_v<T> &&
     std::is_nothrow_move_constructible_v<T> && std::is_nothrow_move_assignable_v<T>;
 
-/// The value of framed bytes if they are brief.
-template <has_brief_form T>
-std::optional<T> read_brief_frame(std::span<const std::byte> bytes) {
+/// Stands behind the header of framed bytes. It has declined unless that is T's in this format.
+template <class T>
+brief_reader brief_frame_reader(std::span<const std::byte> bytes) {
     constexpr std::uint32_t id = type_id<T>();
     brief_reader in(bytes);
     in.expect('J');
     in.expect('N');
     in.expect(format_version);
+    in.require(in.skip(id));
+    return in;
+}
+
+/// The value of framed bytes if they are brief.
+template <has_brief_form T>
+std::optional<T> read_brief_frame(std::span<const std::byte> bytes) {
+    const brief_reader in = brief_frame_reader<T>(bytes);
     std::optional<T> value(std::in_place);
-    if (!in.skip(id) || !read_brief(in, *value)) value.reset();
+    if (!in.ok() || !read_brief(in, *value)) value.reset();
     return value;
 }
 

@@ -109,6 +109,22 @@ struct brief_form<T> {
         }(fields_by_id<T>{});
         in.require(count != 0 && count == expected);
     }
+    /// read() without a whole state: calls f(Field, value) for each field that the bytes have.
+    /// `in` may still decline after a call.
+    template <class F>
+    static void read_each(brief_reader& in, F f) {
+        const std::size_t expected = in.u8();
+        std::size_t count = 0;
+        const auto read_one = [&]<class Field>(Field field) {
+            if (count == expected || !brief_reader(in).skip(Field::wire_id)) return;
+            typename Field::template type<T> value{};
+            if (read_field(in, Field::wire_id, value) == 0 || !in.ok()) return;
+            ++count;
+            f(field, value);
+        };
+        [&]<class... Field>(fields<Field...>) { (read_one(Field{}), ...); }(fields_by_id<T>{});
+        in.require(count != 0 && count == expected);
+    }
 
 private:
     template <class Type>

@@ -2,9 +2,7 @@
 #pragma once
 
 #include "../../../storage/detail/shared/log_frame.hpp"
-#include "../../../wire/reader.hpp"
-#include "../../../wire/writer.hpp"
-#include "../own_bytes.hpp"
+#include "../../../wire/codec.hpp"
 #include "outbox.hpp"
 
 #include <cstddef>
@@ -39,13 +37,13 @@ struct document_entry {
     /// Nothing if the body is no entry of this release.
     static std::optional<document_entry> parse(bytes_view body) {
         if (body.empty() || body.front() != frame_kind) return std::nullopt;
-        wire::reader r(body.subspan(1), limits_of_own_bytes({}));
+        wire::detail::brief_reader r(body.subspan(1));
         document_entry entry;
         entry.what = static_cast<kind>(r.u8());
         entry.numbers.first = r.varint();
         entry.numbers.last = r.varint();
         entry.token = r.varint();
-        entry.payload = r.ahead();
+        entry.payload = body.last(r.left());
         if (!r.ok() || entry.what > kind::token) return std::nullopt;
         return entry;
     }

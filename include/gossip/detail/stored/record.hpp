@@ -92,9 +92,9 @@ public:
 
     /// Calls f(entry) for each entry that holds a state or a delta.
     void for_each_value(containers::function_ref<void(const document_entry&)> f) const {
-        storage::detail::scan_log(bytes_, document_format, [&](bytes_view body) {
-            if (const document_entry entry = parse(body); entry.has_value()) f(entry);
-        });
+        using frame = storage::detail::log_frame; // their links have been checked
+        for (auto each = frame::at(bytes_, 0); each; each = frame::at(bytes_, each->end))
+            if (const document_entry entry = parse(each->body); entry.has_value()) f(entry);
     }
 
     /// Adds an entry, and calls store(its bytes). If that throws, the record is as before.

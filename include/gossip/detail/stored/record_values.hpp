@@ -30,14 +30,15 @@ public:
     /// Precondition: none is folded.
     part join_of(document_outbox::updates updates) const {
         record_value all{port().bottom()};
-        for (const unsent_update& each : updates) all.merge(value_of(each));
+        for (const unsent_update& each : updates)
+            typed_.merge_into(all, log_.record().delta_of(each));
         return std::move(all.state);
     }
     /// The join of all values but the deltas of these updates. O(n).
     record_value join_without(const document_outbox& excluded) const {
         record_value all{port().bottom()};
         log_.record().for_each_value([&](const document_entry& entry) {
-            if (!is_listed(entry, excluded)) all.merge(typed_.decode(entry.payload));
+            if (!is_listed(entry, excluded)) typed_.merge_into(all, entry.payload);
         });
         return all;
     }

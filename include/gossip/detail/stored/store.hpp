@@ -117,6 +117,12 @@ private:
         value decoded = value::decode(stored);
         return {typed::make(std::move(decoded.state), path()), std::move(decoded.kept)};
     }
+    bool merge_into(record_value& all, bytes_view stored) const override {
+        const crdt::kept_fields kept = value::merge_into(typed::value_of(*all.state), stored);
+        if (kept.empty()) return false;
+        all.kept.merge(kept);
+        return true;
+    }
     std::vector<std::byte> encode(const sync_part& state,
                                   const crdt::kept_fields& kept) const override {
         return value::encode(typed::value_of(state), kept);

@@ -4,6 +4,7 @@
 #include "../../../wire/random_seed.hpp"
 #include "../../random.hpp"
 #include "../../test_seed.hpp"
+#include "../own_bytes.hpp"
 #include "../sync/server.hpp"
 #include "../sync/server_check.hpp"
 #include "id_cache.hpp"
@@ -127,10 +128,9 @@ public:
         record_value all{typed_.document_port().bottom()};
         last_with_unknown_fields_ = 0;
         record().for_each_value([&](const document_entry& entry) {
-            record_value value = typed_.decode(entry.payload);
-            if (!value.kept.empty() && record_values::is_listed(entry, outbox()))
+            const bool has_unknown_fields = typed_.merge_into(all, entry.payload);
+            if (has_unknown_fields && record_values::is_listed(entry, outbox()))
                 last_with_unknown_fields_ = entry.numbers.last;
-            all.merge(std::move(value));
         });
         kept_ = std::move(all.kept);
         for (const unsent_update& each : outbox().all()) // the snapshot's may be theirs

@@ -5,7 +5,6 @@
 #include "../sync/port.hpp"
 
 #include <cstddef>
-#include <utility>
 #include <vector>
 
 namespace joinery::gossip::detail {
@@ -17,14 +16,6 @@ inline constexpr std::size_t value_header_size = 7;
 struct record_value {
     sync_part::pointer state;
     crdt::kept_fields kept = {};
-
-    void merge(record_value other) {
-        if (state->is_bottom())
-            state = std::move(other.state);
-        else
-            state->merge(*other.state);
-        kept.merge(other.kept);
-    }
 };
 
 /// What a store_core asks of its document: all that needs the state's type.
@@ -40,6 +31,8 @@ public:
 
     /// Throws wire::decode_error.
     virtual record_value decode(bytes_view stored) const = 0;
+    /// The same, joined into a value. Returns whether it has kept fields.
+    virtual bool merge_into(record_value& all, bytes_view stored) const = 0;
     virtual std::vector<std::byte> encode(const sync_part& value,
                                           const crdt::kept_fields& kept) const = 0;
     /// The same for the document's state.

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../../wire/codec.hpp"
 #include "../../../wire/hash.hpp"
-#include "../../../wire/reader.hpp"
-#include "../../../wire/writer.hpp"
 
 #include <algorithm>
 #include <cstddef>
@@ -36,13 +35,13 @@ struct log_frame {
 
     /// Nothing if the bytes at `offset` are no length, or the log ends before that frame does.
     static std::optional<log_frame> at(bytes_view log, std::size_t offset) {
-        wire::reader r(log.subspan(offset, (std::min)(wire::max_varint, log.size() - offset)));
+        wire::detail::brief_reader r(log.subspan(offset));
         const std::uint64_t length = r.varint();
-        const bytes_view rest = log.subspan(offset + r.offset());
+        const bytes_view rest = log.last(r.left());
         if (length == 0 || rest.size() < link_size || length > rest.size() - link_size)
             return std::nullopt;
         const bytes_view body = rest.first(wire::as_size(length));
-        const std::size_t end = offset + r.offset() + body.size() + link_size;
+        const std::size_t end = log.size() - rest.size() + body.size() + link_size;
         return log_frame{body, link_before(log, end), end};
     }
 
