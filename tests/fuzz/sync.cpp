@@ -14,7 +14,8 @@ using fuzz::require;
 using fuzz::sync_scene;
 
 sync_scene scene_of(fuzz::source& input) {
-    static const std::array all{sync_scene(0), sync_scene(1), sync_scene(2)};
+    static const std::array all{sync_scene(0), sync_scene(1), sync_scene(2), sync_scene(3),
+                                sync_scene(4)};
     return all[input.below(all.size())];
 }
 
@@ -28,7 +29,7 @@ bytes sealed(fuzz::view body) {
 
 /// Calls f(accept), which gives the document one message, and returns one in turn.
 template <class F>
-void check_step(const sync_scene::document& local, F f) {
+void check_step(const sync_scene::document& local, const gossip::sync_options& options, F f) {
     app expected = local.state();
     int calls = 0;
     const auto accept = [&](const app& news) {
@@ -38,7 +39,6 @@ void check_step(const sync_scene::document& local, F f) {
     };
     std::size_t sent = 0;
     const std::size_t peak = memory::peak_of([&] { sent = f(accept).size(); });
-    const gossip::sync_options options = sync_scene::options();
     require(peak <= 8 * options.limits.max_memory, "bounded memory");
     require(sent <= options.max_message + options.max_entry, "a bounded message");
     require(local.state() == expected, "only what accept has seen is merged");
@@ -55,7 +55,8 @@ void run_server(const std::uint8_t* data, std::size_t size) {
     const wire::digest before = scene.server.fingerprint();
     for (int i = 0; i < 12 && !input.empty(); ++i) {
         const bytes request = sealed<detail::sync_request>(input.part());
-        check_step(scene.server, [&](auto accept) { return scene.server.answer(request, accept); });
+        check_step(scene.server, scene.options,
+                   [&](auto accept) { return scene.server.answer(request, accept); });
     }
     if (scene.server.fingerprint() == before) return;
     check_index(scene.server);
@@ -74,7 +75,7 @@ void run_client(const std::uint8_t* data, std::size_t size) {
         const fuzz::view body = input.part();
         const bytes reply =
             body.empty() ? scene.server.answer(*request) : sealed<detail::sync_reply>(body);
-        check_step(scene.client, [&](auto accept) {
+        check_step(scene.client, scene.options, [&](auto accept) {
             session.receive(reply, accept);
             return session.request().value_or(bytes());
         });

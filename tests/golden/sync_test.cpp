@@ -49,6 +49,15 @@ std::string transcript() {
     post(stranger.message(tag(stranger, phone, 1)));
     server = document({}, {.server_id = 78});
     record("another server id", stranger);
+
+    server = document({}, options);
+    client = document({}, options);
+    for (int i = 0; i < 45; ++i) put(client, phone, std::to_string(i), std::string(100, 'x'));
+    diverge(client, server, 0, 1);
+    server = document({}, options);
+    record("a first upload", client);
+    client = document({}, options);
+    record("a first download", client);
     return out.str();
 }
 

@@ -46,10 +46,11 @@ public:
         const detail::sync_blob blob{wire::encode_nested(delta)};
         verdict result;
         result.outcome = detail::sync_guarded([&] {
-            const part::pointer decoded = port.decode(blob, blob.size()).value;
+            part::pointer news = port.decode(blob, blob.size()).value;
             const std::size_t size = takes_shortcuts_ ? blob.size() : std::size_t{1} << 20U;
-            part::pointer news = admission_.admit(port, *decoded, size);
-            if (!news) return;
+            admission_.check(port, *news, size);
+            port.keep_news(*news);
+            if (news->is_bottom()) return;
             result.news = news->encode().bytes;
             if (static_cast<const part&>(*news).foreseen) ++shortcuts_;
             meanwhile(*this);

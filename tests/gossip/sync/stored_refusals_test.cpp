@@ -364,6 +364,23 @@ TEST_CASE("a tombstone waits for the writes among the leftovers (rule D11)") {
     CHECK(doc.state() == before);
 }
 
+TEST_CASE("no piece of a first upload has a tombstone or a node (rule D11)") {
+    const crdt::replica_id id{1};
+    forest imported;
+    for (int i = 0; i < 1000; ++i) imported.numbers.put(id, 1, i, i);
+    imported.numbers.erase(id, 2, 0);
+    imported.drives.update(id, 1, [](folders& all, auto as) { return all.move(as, 1, "a", {}); });
+
+    memory_place place;
+    gossip::stored_document<forest> doc(memory_backend{&place}, next_seed(), {.max_message = 8192});
+    doc.merge(imported);
+    gossip::document<forest> server;
+    auto session = doc.sync();
+    while (server.state().numbers.size() < 999) session.receive(server.answer(*session.request()));
+    CHECK(crdt::detail::tombstone_entries(server.state(), 0).empty());
+    CHECK(server.state().drives.empty());
+}
+
 // Overwrites
 
 TEST_CASE_FIXTURE(team, "an overwrite of a refused value replaces the server's (rule D10)") {

@@ -267,6 +267,53 @@ TEST_CASE_FIXTURE(scene, "a large update stays unsent if a later one hid it from
     }
 }
 
+/// So many notes, by another writer.
+app imported_notes(int count) {
+    app all{};
+    for (int i = 0; i < count; ++i)
+        writing(std::to_string(i), std::string(100, 'i'))(all.notes, {5});
+    return all;
+}
+
+TEST_CASE_FIXTURE(scene, "an import begins to arrive before any comparison (rule Y18)") {
+    phone.merge(imported_notes(500));
+    put(phone, "pushed first");
+    auto session = phone.sync();
+    for (int i = 0; i < 3; ++i) session.receive(post(*session.request()));
+    CHECK(on_server().size() > 20);
+    const result rest = sync();
+    CHECK(rest.status == sync_status::done);
+    CHECK(rest.traffic < wire::encoded_size(phone.state()) / 10 * 11);
+    CHECK(server.state() == phone.state());
+}
+
+TEST_CASE_FIXTURE(scene, "no part of a refused update leaves in a piece (rule D19)") {
+    phone.merge(imported_notes(500));
+    phone.update([](app& all, crdt::replica_id id) {
+        app delta{};
+        delta.notes = writing("locked", "text")(all.notes, id);
+        for (int i = 0; i < 300; ++i)
+            crdt::extend(delta.marks, all.marks.add(id, std::to_string(i)));
+        return delta;
+    });
+    CHECK(sync().status == sync_status::rejected);
+    CHECK(on_server().size() == 500);
+    CHECK(server.state().marks.empty());
+}
+
+TEST_CASE_FIXTURE(scene, "a first download goes on after each restart (rule Y20)") {
+    server.merge(imported_notes(500));
+    for (int i = 0; i < 10; ++i) {
+        const std::size_t before = phone.state().notes.size();
+        auto session = phone.sync();
+        for (int trip = 0; trip < 2; ++trip) session.receive(post(*session.request()));
+        phone = open(place);
+        CHECK(phone.state().notes.size() > before + 20);
+    }
+    CHECK(sync().status == sync_status::done);
+    CHECK(server.state() == phone.state());
+}
+
 TEST_CASE_FIXTURE(scene, "a refused import is listed, and holds no update back (rule D19)") {
     gossip::document<app> file;
     phone.merge(file.update({2}, &app::notes, writing("locked", "text", 40)));

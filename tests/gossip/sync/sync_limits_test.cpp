@@ -317,6 +317,7 @@ TEST_CASE("a reply cannot make the client visit billions of ranges") {
     namespace frames = joinery::merkle::detail;
     document client({}, {.max_replies = 2}), server;
     for (int i = 0; i < 100; ++i) tag(server, laptop, i);
+    for (int i = 0; i < 50; ++i) tag(client, phone, -1 - i); // or it would ask for pieces
     frames::open_block wish;
     wish.kind = frames::block::want_lists;
     wish.level = 16;

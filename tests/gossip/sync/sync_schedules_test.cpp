@@ -120,6 +120,7 @@ private:
         else if (dice_.chance(1, 4))
             at.save_lease(true); // a crash within its save
         if (!at.backups.empty() && dice_.chance(1, 2)) at.file = pick(at.backups);
+        if (dice_.chance(1, 5)) at.file = {}; // a new installation, which needs a first sync
         if (dice_.chance(1, 8)) at.lease.reset();
         std::erase_if(connections_, [&](const connection& each) {
             return each.client == &at || (each.server == &at && !has_stale_servers_);

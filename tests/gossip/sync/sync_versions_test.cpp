@@ -87,7 +87,7 @@ TEST_CASE("a value that an older program cannot read removes nothing (rule Y6)")
     SUBCASE("as the client, it gets all other values") {
         const result first = sync_with(older, newer);
         CHECK(first.status == sync_status::partial);
-        CHECK(first.round_trips <= 6);
+        CHECK(first.round_trips <= 7); // one is for a piece that it cannot read
         CHECK(older.state().size() == 102);
     }
     SUBCASE("as the server") { CHECK(sync_with(newer, older).status == sync_status::partial); }

@@ -26,6 +26,11 @@ inline crdt::entry_id first_path(const wire::keyed_hasher& hasher) {
     return merkle::leaf_digest(hasher, 0, 2).lo;
 }
 
+/// The id of a struct's field, if the struct lies in the field `outer`; that is 0 for the state.
+inline std::uint32_t field_below(std::uint32_t outer, std::uint32_t wire_id) {
+    return outer == 0 ? wire_id : static_cast<std::uint32_t>(wire::mix(outer, wire_id));
+}
+
 /// An index for each field of a state, so that two whose types differ can compare the fields that
 /// both have. Fields of structs inside are told apart, also of those in the values of a container
 /// that names their type as `fields_of`. A state without any is one field with the id 0.
@@ -52,9 +57,14 @@ public:
     /// The ids of the fields below one of the outermost struct.
     template <class Field>
     static std::vector<std::uint32_t> fields_below() {
-        std::vector<std::uint32_t> made;
-        collect<typename Field::template type<State>>(Field::wire_id, made);
-        return made;
+        return fields_in<typename Field::template type<State>>(Field::wire_id);
+    }
+    /// The same for a value of the type S that lies in this field.
+    template <class S>
+    static std::vector<std::uint32_t> fields_in(std::uint32_t field) {
+        std::vector<std::uint32_t> ids;
+        collect<S>(field, ids);
+        return ids;
     }
 
     /// A visitor of entries that calls f(index, field, entry id, versions...) for each.
@@ -220,7 +230,7 @@ private:
     public:
         router(field_indexes& of, F f) : of_(of), f_(std::move(f)) {}
 
-        std::uint32_t enter(std::uint32_t id) { return go(below(field_, id)); }
+        std::uint32_t enter(std::uint32_t id) { return go(field_below(field_, id)); }
         void leave(std::uint32_t outer) { go(outer); }
         crdt::detail::key_trail* trail() { return &of_.trail_; }
 
@@ -249,10 +259,6 @@ private:
         std::size_t at_ = unknown;
     };
 
-    static std::uint32_t below(std::uint32_t outer, std::uint32_t id) {
-        return outer == 0 ? id : static_cast<std::uint32_t>(wire::mix(outer, id));
-    }
-
     /// Whether there are structs in it.
     template <class S>
     static consteval bool has_fields() {
@@ -273,7 +279,7 @@ private:
     static void collect(std::uint32_t field, std::vector<std::uint32_t>& into) {
         if constexpr (wire::reflected<S>) {
             wire::for_each_field<S>([&]<class Field>(Field) {
-                collect<typename Field::template type<S>>(below(field, Field::wire_id), into);
+                collect<typename Field::template type<S>>(field_below(field, Field::wire_id), into);
             });
         } else if constexpr (has_fields<S>()) {
             if constexpr (requires { S::own_entries; }) add_field(field, into);
@@ -290,7 +296,8 @@ private:
         } else if constexpr (wire::reflected<S>) {
             S part{};
             wire::for_each_field<S>([&]<class Field>(Field) {
-                Field::get(part) = context_in(Field::get(s), below(field, Field::wire_id), wanted);
+                Field::get(part) =
+                    context_in(Field::get(s), field_below(field, Field::wire_id), wanted);
             });
             return part;
         } else if constexpr (has_fields<S>()) {

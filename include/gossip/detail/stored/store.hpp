@@ -76,7 +76,8 @@ public:
             return true;
         };
         const bool may_hide_writes = stores_all && !core_.outbox().empty();
-        auto reply = document_.server_.answer(core_.port(), request, storing, may_hide_writes);
+        const auto what = may_hide_writes ? sync_server::shown::delta : sync_server::shown::news;
+        auto reply = document_.server_.answer(core_.port(), request, storing, what);
         call_watches();
         return reply;
     }

@@ -22,7 +22,8 @@ namespace joinery::gossip::detail {
 /// sends the leftovers. It pushes last if an update may need a leftover (D8).
 ///
 /// State      the phase, with what is left of it; the request that awaits its reply.
-/// Invariant  the comparison uploads nothing, so no part of a refused update leaves through it.
+/// Invariant  the comparison uploads only the pieces of a first sync, and those only while no
+///            update can be undone. So no part of a refused update leaves through it.
 /// Source     the rules D of docs/internals/invariants.md.
 class stored_client {
 public:
@@ -187,6 +188,9 @@ private:
             return true;
         };
         const auto adopt = [&](std::uint64_t id) { store.adopt_server(id); };
+        // Pieces are cut from the state, so they would hold parts of such an update (D19).
+        const bool has_undoable = store.outbox().has(&unsent_update::is_apart);
+        comparison_.allow(has_undoable ? piece_uploads::none : piece_uploads::unranked);
         if (!comparison_.receive(store.port(), reply, storing, adopt)) return false;
         note(comparison_.outcome());
         try {

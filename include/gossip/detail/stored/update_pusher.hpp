@@ -3,6 +3,7 @@
 
 #include "../sync/admission.hpp"
 #include "entry_upload.hpp"
+#include "part_upload.hpp"
 #include "push_schedule.hpp"
 #include "store_core.hpp"
 
@@ -18,7 +19,7 @@ namespace joinery::gossip::detail {
 ///
 /// State      the schedule; the batch that is under way.
 /// Invariant  an update goes whole, with what it needs and inherits. Only one that exceeds a
-///            message goes in entries, and that stops at its first refusal (D9, D10, D11).
+///            message goes in pieces, and that stops at its first refusal (D9, D10, D11).
 class update_pusher {
 public:
     explicit update_pusher(store_core& store)
@@ -31,7 +32,9 @@ public:
     /// The delta of the next message; nothing at the end. Call on_reply() after each delta.
     std::optional<sync_blob> next(store_core& store) {
         for (std::optional<sync_blob> blob;;) {
-            if (entries_)
+            if (parts_)
+                blob = next_part(store);
+            else if (entries_)
                 blob = next_entries(store);
             else if (const auto due = schedule_.next(store.outbox()); !due.empty())
                 blob = begin_batch(store, due);
@@ -42,7 +45,9 @@ public:
     }
     /// A server that could not read the message has said message_too_large.
     void on_reply(store_core& store, sync_outcome said) {
-        if (entries_)
+        if (parts_)
+            on_part_reply(store, said);
+        else if (entries_)
             entries_->on_reply(said);
         else if (said == sync_outcome::message_too_large)
             divide(store, said);
@@ -80,7 +85,21 @@ private:
         const unsent_update* const update = store.outbox().find(batch_.numbers.last);
         if (update == nullptr) return schedule_.on_accepted(batch_); // by another session
         if (!delta_) delta_ = store.values().delta_of(*update);
-        begin_entries(store, update->is_refused());
+        if (!update->is_refused()) parts_ = part_upload::of(*delta_, store.port().sizes());
+        if (!parts_) begin_entries(store, update->is_refused());
+    }
+    std::optional<sync_blob> next_part(store_core& store) {
+        is_as_stored_ = false;
+        std::optional<sync_blob> blob = parts_->next();
+        if (!blob) settle(store, sync_outcome::ok);
+        return blob;
+    }
+    // Only entries cope with a server that has lower limits, or an older program.
+    void on_part_reply(store_core& store, sync_outcome said) {
+        if (said == sync_outcome::ok) return;
+        if (said == sync_outcome::rejected) return settle(store, said);
+        parts_.reset();
+        begin_entries(store, false);
     }
     void begin_entries(store_core& store, bool is_retry) {
         const sync_port& port = store.port();
@@ -106,6 +125,7 @@ private:
     }
 
     void settle(store_core& store, sync_outcome said) {
+        parts_.reset();
         entries_.reset();
         if (!is_as_stored_ && batch_.numbers.first <= store.last_with_unknown_fields())
             said = (std::max)(said, sync_outcome::unknown_fields);
@@ -143,6 +163,7 @@ private:
     sync_part::pointer delta_; ///< of the batch, if it had to be decoded
     store_core::completion completion_;
     bool is_as_stored_ = false;
+    std::optional<part_upload> parts_;
     std::optional<entry_upload> entries_;
 };
 

@@ -17,19 +17,17 @@ namespace joinery::gossip::detail {
 /// Refuses writes after which other clients could not sync the document.
 ///
 /// State      the bytes of the context when it was last measured, plus what peers have sent since.
-/// Cost       it copies, encodes and decodes the entries that a write changes, unless a short delta
-///            replaces them whole. The context is measured only for the first write, and when it
-///            may have reached its limit.
+/// Cost       it copies, encodes and decodes the entries that a write changes, unless they are new
+///            or a short delta replaces them whole. The context is measured only for the first
+///            write, and when it may have reached its limit.
 class sync_admission {
 public:
-    /// What is new in a delta that came in so many bytes; null if nothing is. Throws sync_refusal.
-    sync_part::pointer admit(const sync_port& port, const sync_part& delta, std::size_t bytes) {
-        sync_part::pointer news;
-        if (is_far_below_limits(port.options(), bytes)) news = port.news_if_replacing(delta);
-        if (!news) news = checked_news(port, delta);
-        if (news->is_bottom()) return nullptr;
-        if (news->may_have_dots()) check_context(port, *news->dots());
-        return news;
+    /// Throws sync_refusal unless a delta that came in so many bytes may be merged. It may leave a
+    /// forecast of that merge in the delta.
+    void check(const sync_port& port, sync_part& delta, std::size_t bytes) {
+        if (!is_far_below_limits(port.options(), bytes) || !port.is_replacing(delta))
+            check_merged_entries(port, delta, bytes);
+        if (delta.may_have_dots()) check_context(port, delta, bytes);
     }
 
     /// Whether a delta of so many bytes needs check_alone(). Each level of nesting takes a byte.
@@ -77,16 +75,24 @@ private:
                bytes <= limits.max_memory / 1024;
     }
 
-    static sync_part::pointer checked_news(const sync_port& port, const sync_part& delta) {
-        const std::vector<crdt::entry_id> ids =
-            checked_ids(port, delta, port.sizes(), sync_direction::upload);
-        sync_part::pointer news = port.news_in(delta);
-        if (news->is_bottom()) return news;
-        std::size_t steps = 0;
-        const sync_part::pointer merged = port.entries(ids, steps);
+    static void check_merged_entries(const sync_port& port, const sync_part& delta,
+                                     std::size_t bytes) {
+        // A new entry is what the delta has of it, and that has been decoded within the limits.
+        const bool do_new_ones_fit = bytes <= port.sizes().max_entry / 2;
+        std::vector<crdt::entry_id> ids;
+        std::size_t count = 0;
+        const auto note = [&](const sync_part::entry& each) {
+            ++count;
+            if (!do_new_ones_fit || port.holds(each)) ids.push_back(each.id);
+        };
+        check_keys(port, delta, port.sizes(), sync_direction::upload, note);
+        if (ids.empty()) return;
+        const bool is_mostly_new = ids.size() < count / 2 && !delta.removes();
+        const sync_part::pointer news = port.news_in(is_mostly_new ? *delta.entries(ids) : delta);
+        if (news->is_bottom()) return;
+        const sync_part::pointer merged = port.fragment(ids);
         merged->merge(*news);
         check_entries(port, *merged, ids);
-        return news;
     }
 
     // Concurrent values add up, so it is the merged entry that counts.
@@ -105,22 +111,22 @@ private:
         return blob.size() <= port.sizes().max_entry && port.fits_in_memory(blob);
     }
 
-    void check_context(const sync_port& port, const sync_part& added) {
-        if (added.is_bottom()) return;
+    void check_context(const sync_port& port, const sync_part& delta, std::size_t bytes) {
         const std::size_t limit = port.options().max_context;
         if (context_bytes_) {
-            *context_bytes_ += paged_bytes(added);
+            *context_bytes_ += delta.may_have_keyed_dots() ? paged_bytes(*delta.dots()) : bytes;
             if (*context_bytes_ <= limit) return;
         }
         const sync_part::pointer context = port.context();
         const std::uint64_t before = paged_bytes(*context);
-        context->merge(added);
+        context->merge(*delta.dots());
         const std::uint64_t after = paged_bytes(*context);
         context_bytes_ = (std::max)(before, after);
         if (after > limit && after > before) throw sync_refusal{sync_outcome::context_too_large};
     }
 
     static std::uint64_t paged_bytes(const sync_part& dots) {
+        if (!dots.may_have_keyed_dots()) return dots.bytes();
         std::uint64_t bytes = 0;
         dots.split(sync_sizes::max_piece,
                    [&](sync_part::pointer piece) { bytes += piece->bytes(); });

@@ -14,33 +14,44 @@ namespace joinery::gossip::detail {
 
 enum class sync_direction : std::uint8_t { upload, download };
 
+/// Whether the dots of a delta can be divided into pieces of so many bytes, with their keys.
+inline bool has_short_keys(const sync_part& delta, std::size_t max_piece) {
+    if (!delta.may_have_keyed_dots()) return true;
+    const sync_part::pointer dots = delta.dots();
+    if (dots->bytes() <= max_piece) return true;
+    try { // the first long key ends the walk, since each of its pieces would copy it
+        dots->split(max_piece, [&](sync_part::pointer piece) {
+            if (piece->bytes() > max_piece) throw sync_refusal{sync_outcome::key_too_long};
+        });
+        return true;
+    } catch (const sync_refusal&) {
+        return false;
+    }
+}
+
 /// Refuses dots whose keys are so long that no page of a context has room for them.
 inline void check_dots(const sync_part& delta, sync_direction direction) {
     // The numbers of a piece can still grow on the server, and it must be able to pass that on.
     const std::size_t margin = direction == sync_direction::upload ? 64 : 0;
-    const std::size_t max_piece = sync_sizes::max_piece - margin;
-    const sync_part::pointer dots = delta.dots();
-    if (dots->bytes() <= max_piece) return;
-    dots->split(max_piece, [&](sync_part::pointer piece) {
-        if (piece->bytes() > max_piece) throw sync_refusal{sync_outcome::key_too_long};
-    });
+    if (!has_short_keys(delta, sync_sizes::max_piece - margin))
+        throw sync_refusal{sync_outcome::key_too_long};
 }
 
-/// The ids of a delta's entries. Refuses what would cost far more than the bytes that it came in:
-/// the index keeps a key once for each entry below it, the pieces of a context repeat their keys,
-/// and each element of a sequence is compared along its whole path.
-inline std::vector<crdt::entry_id> checked_ids(const sync_port& port, const sync_part& delta,
-                                               const sync_sizes& sizes, sync_direction direction) {
-    std::vector<crdt::entry_id> ids;
+/// Calls f(entry) for the entries of a delta. Refuses what would cost far more than the bytes that
+/// it came in: the index keeps a key once for each entry below it, the pieces of a context repeat
+/// their keys, and each element of a sequence is compared along its whole path.
+inline void check_keys(
+    const sync_port& port, const sync_part& delta, const sync_sizes& sizes,
+    sync_direction direction,
+    containers::function_ref<void(const sync_part::entry&)> f = [](const sync_part::entry&) {}) {
     std::uint64_t room = sizes.longest_message() + sizes.max_ids() * sync_sizes::max_piece;
     delta.for_each_entry([&](const sync_part::entry& each) {
         if (each.key_bytes > room || each.nesting > port.options().max_nesting)
             throw sync_refusal{sync_outcome::key_too_long};
         room -= each.key_bytes;
-        ids.push_back(each.id);
+        f(each);
     });
     check_dots(delta, direction);
-    return ids;
 }
 
 /// Cuts whole entries out of a document, under one budget of work.
@@ -62,27 +73,38 @@ public:
     /// As many entries as fit into their share of a message, or a single larger one.
     /// Precondition: there is an id.
     batch cut(id_span ids, finisher finish) {
-        for (std::size_t count = estimate(ids); count > 0; count /= 2) {
-            const id_span chosen = ids.first(count);
-            const sync_part::pointer part = finish(port_.entries(chosen, steps_), chosen);
-            const sync_outcome keys = check(*part);
-            if (keys != sync_outcome::ok && count == 1) return {0, {}, keys};
-            sync_blob entries = part->encode();
-            const std::uint64_t room =
-                count == 1 ? sizes_.lone_entry_bytes() : sizes_.entry_bytes();
-            if (keys == sync_outcome::ok && entries.size() <= room && port_.fits_in_memory(entries))
-                return {count, std::move(entries)};
+        if (ids.size() <= few) {
+            sync_part::pointer all = port_.entries(ids, steps_);
+            if (all->bytes() <= sizes_.piece_bytes()) {
+                batch whole = checked(*finish(std::move(all), ids), ids.size());
+                if (whole.count != 0) return whole;
+            }
         }
-        return {0, {}, sync_outcome::entry_too_large};
+        batch result{0, {}, sync_outcome::entry_too_large};
+        for (std::size_t count = estimate(ids); count > 0 && result.count == 0; count /= 2) {
+            const id_span chosen = ids.first(count);
+            result = checked(*finish(port_.entries(chosen, steps_), chosen), count);
+        }
+        return result;
     }
 
 private:
     static constexpr std::size_t max_steps = std::size_t{1} << 20U;
+    static constexpr std::size_t few = 16; ///< ids, which are first tried without a probe
     static constexpr std::size_t usual_probe = 32;
     static constexpr std::size_t max_probe = 1024;
 
+    /// Has no entries if these cannot be sent together.
+    batch checked(const sync_part& part, std::size_t count) const {
+        if (const sync_outcome keys = check(part); keys != sync_outcome::ok) return {0, {}, keys};
+        sync_blob entries = part.encode();
+        const std::uint64_t room = count == 1 ? sizes_.lone_entry_bytes() : sizes_.entry_bytes();
+        if (entries.size() > room || !port_.fits_in_memory(entries))
+            return {0, {}, sync_outcome::entry_too_large};
+        return {count, std::move(entries)};
+    }
     sync_outcome check(const sync_part& entries) const {
-        return sync_guarded([&] { checked_ids(port_, entries, sizes_, direction_); });
+        return sync_guarded([&] { check_keys(port_, entries, sizes_, direction_); });
     }
 
     // Only a copy tells the size of an entry, so they are probed a few at a time.
@@ -131,6 +153,20 @@ struct dot_pages {
 
     /// Begins with the piece that covers `cursor`. There is no page if none does.
     static dot_pages of(const sync_part& dots, const sync_part& cursor, std::size_t room) {
+        if (dots.is_bottom()) return {};
+        if (cursor.is_bottom()) {
+            sync_blob all = dots.encode();
+            if (all.size() <= room && has_short_keys(dots, sync_sizes::max_piece)) {
+                dot_pages one;
+                one.pages.push_back({std::move(all), {}});
+                return one;
+            }
+        }
+        return divided(dots, cursor, room);
+    }
+
+private:
+    static dot_pages divided(const sync_part& dots, const sync_part& cursor, std::size_t room) {
         dot_pages result;
         sync_part::pointer joined;
         sync_part::pointer last;
@@ -155,8 +191,6 @@ struct dot_pages {
         if (joined) result.pages.push_back({joined->encode(), {}});
         return result;
     }
-
-private:
     static sync_blob last_range(const sync_part& piece) {
         sync_blob last;
         piece.split(0, [&](sync_part::pointer range) { last = range->encode(); });

@@ -21,13 +21,15 @@ inline constexpr std::uint64_t sync_version = 1;
 struct sync_capability {
     /// A request asks for the server's id, and a reply has it.
     static constexpr std::uint64_t server_id = 1;
+    /// A hello asks for the server's sections, and a reply has them. That server answers `pieces`.
+    static constexpr std::uint64_t pieces = 2;
     /// A hash of the id that a request is meant for, or 0. It lies here because 0.8 and 0.9 refuse
     /// a request with one more field.
     static constexpr std::uint64_t server_tag = 0xffff'ffff'0000'0000U;
 };
 
 /// Which body a message has.
-enum class sync_step : std::uint8_t { none, hello, compare, exchange };
+enum class sync_step : std::uint8_t { none, hello, compare, exchange, pieces };
 
 /// The limits that both sides announce, and the shares of a message that follow from them.
 struct sync_sizes {
@@ -45,6 +47,10 @@ struct sync_sizes {
     }
     std::size_t share(unsigned divisor) const { return wire::as_size(max_message / divisor); }
     std::size_t entry_bytes() const { return share(2); }
+    /// Of the pieces in one message. No entry among them can then exceed max_entry.
+    std::size_t piece_bytes() const {
+        return wire::as_size((std::min)(max_message / 2, max_entry));
+    }
     std::size_t dot_bytes() const { return share(8); }
     std::size_t frame_bytes() const { return std::min<std::size_t>(share(32), 4096); }
     std::size_t max_reply_frames() const { return max_frames + 2 * share(1) / frame_bytes(); }
@@ -96,6 +102,32 @@ struct sync_root {
     static void layout(auto& m, auto io) { io.fixed(m.field, m.digest); }
 };
 
+/// A *section* is a field that is no struct and lies in no container, or a state that is no struct.
+struct sync_section {
+    std::uint32_t id = 0;
+    std::uint64_t entries = 0;
+
+    static void layout(auto& m, auto io) { io.fixed(m.id).varint(m.entries); }
+};
+
+/// Where the next piece of a section begins.
+struct sync_place {
+    std::uint32_t section = 0;
+    sync_blob dots;   ///< of a section with one causal context: those that are wanted
+    sync_blob cursor; ///< empty at the beginning
+
+    static void layout(auto& m, auto io) { io.fixed(m.section).part(m.dots).part(m.cursor); }
+};
+
+/// What some places have given. It cancels no dot.
+struct sync_pieces {
+    std::uint64_t finished = 0; ///< of the places, from the first
+    sync_blob entries;
+    sync_blob cursor; ///< of the place after those; empty if that has not moved
+
+    static void layout(auto& m, auto io) { io.varint(m.finished).part(m.entries).part(m.cursor); }
+};
+
 struct sync_request {
     static constexpr unsigned checksum_shift = 0;
 
@@ -117,6 +149,7 @@ struct sync_request {
         sync_blob dots;                  ///< which of these are cancelled?
         bool separately = false;         ///< each entry in a blob of its own
     } exchange;
+    containers::column<sync_place> places;
 
     static void layout(auto& m, auto io) {
         io.varint(m.version, m.capabilities);
@@ -128,6 +161,7 @@ struct sync_request {
             io.part(m.exchange.delta).part(m.exchange.cancelled);
             io.list(m.exchange.ids, 8).part(m.exchange.dots).fixed(m.exchange.separately);
         }
+        if (m.step == sync_step::pieces) io.list(m.places, 6);
     }
 };
 
@@ -152,6 +186,7 @@ struct sync_reply {
         containers::column<sync_root> roots;
         sync_blob context; ///< one page
         sync_blob cursor;  ///< empty on the last page
+        containers::column<sync_section> sections;
     } hello;
     struct {
         std::uint64_t answered = 0; ///< of the request's frames, from the first
@@ -163,6 +198,7 @@ struct sync_reply {
         containers::column<sync_blob> entries;
         sync_blob cancelled;
     } exchange;
+    sync_pieces pieces;
 
     static void layout(auto& m, auto io) {
         io.varint(m.version, m.capabilities).fixed(m.request, m.outcome, m.step);
@@ -172,11 +208,13 @@ struct sync_reply {
         if (m.step == sync_step::hello) {
             io.part(m.hello.sizes).list(m.hello.roots, 12);
             io.part(m.hello.context).part(m.hello.cursor);
+            if ((m.capabilities & sync_capability::pieces) != 0) io.list(m.hello.sections, 5);
         }
         if (m.step == sync_step::compare)
             io.varint(m.compare.answered).list(m.compare.frames, 8).list(m.compare.found, 8);
         if (m.step == sync_step::exchange)
             io.varint(m.exchange.answered).list(m.exchange.entries, 1).part(m.exchange.cancelled);
+        if (m.step == sync_step::pieces) io.part(m.pieces);
     }
 };
 

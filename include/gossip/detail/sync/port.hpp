@@ -6,6 +6,7 @@
 #include "../../../merkle/index.hpp"
 #include "../../sync_options.hpp"
 #include "messages.hpp"
+#include "section_port.hpp"
 #include "server_ids.hpp"
 
 #include <algorithm>
@@ -26,6 +27,7 @@ public:
     using pointer = std::unique_ptr<sync_part>;
     struct entry {
         crdt::entry_id id;
+        std::uint32_t field;
         std::size_t key_bytes; ///< of all keys that lead to it
         std::size_t nesting;   ///< the deepest in any text or list so far
     };
@@ -34,6 +36,7 @@ public:
 
     virtual bool is_bottom() const = 0;
     virtual bool may_have_dots() const = 0;
+    virtual bool may_have_keyed_dots() const = 0;
     virtual bool removes() const = 0;
     virtual std::size_t bytes() const = 0;
     virtual sync_blob encode() const = 0;
@@ -80,6 +83,8 @@ public:
     /// Null for an unknown field.
     virtual const merkle::keyed_index* index(std::uint32_t field) const = 0;
 
+    virtual void for_each_section(containers::function_ref<void(const section_port&)> f) const = 0;
+
     virtual bool has_trees() const = 0;
     /// Counts the merges that have changed the state.
     virtual std::uint64_t merges() const = 0;
@@ -98,11 +103,18 @@ public:
     /// The entries that a merge of the delta would change. An id can come more than once.
     virtual std::vector<crdt::entry_id> changed_by(const sync_part& delta) const = 0;
     virtual part news_in(const sync_part& delta) const = 0;
-    /// The same if a merge would change each entry of the delta into just what the delta has of it,
-    /// and the delta keeps to max_nesting; else null. Quadratic in the number of its entries.
-    virtual part news_if_replacing(const sync_part& delta) const = 0;
+    /// The same in place.
+    virtual void keep_news(sync_part& delta) const = 0;
+    /// Whether a merge would change each entry of the delta into just what the delta has of it, and
+    /// the delta keeps to max_nesting. If so, the delta keeps a forecast of that merge.
+    /// Quadratic in the number of its entries.
+    virtual bool is_replacing(sync_part& delta) const = 0;
     virtual void merge(part delta) = 0;
 
+    /// Whether the document has an entry with that id.
+    bool holds(const sync_part::entry& entry) const {
+        return index(entry.field)->find(entry.id).has_value();
+    }
     /// The entries under the ids, whatever the work.
     part fragment(id_span ids) const {
         std::size_t steps = 0;

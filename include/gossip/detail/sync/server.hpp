@@ -5,10 +5,12 @@
 #include "admission.hpp"
 #include "batches.hpp"
 #include "messages.hpp"
+#include "piece_cutter.hpp"
 #include "port.hpp"
 
 #include <algorithm>
 #include <cstddef>
+#include <cstdint>
 #include <utility>
 #include <vector>
 
@@ -21,17 +23,26 @@ namespace joinery::gossip::detail {
 /// Cost       see "Bounds" in docs/internals/sync-protocol.md.
 class sync_server {
 public:
-    /// With `shows_all`, accept gets the whole delta of a write, even if nothing in it is new.
+    /// What accept gets of a write.
+    enum class shown : std::uint8_t {
+        nothing, ///< it is not called
+        news,
+        delta, ///< even if nothing in it is new
+    };
+
     std::vector<std::byte> answer(sync_port& port, bytes_view bytes, sync_accept accept,
-                                  bool shows_all = false) {
+                                  shown what) {
         sync_reply reply;
-        write admitted;
-        sync_outcome failure = sync_guarded([&] { admitted = serve(port, bytes, reply); });
-        const sync_part::pointer& shown = shows_all ? admitted.delta : admitted.news;
-        if (shown && !accept(*shown))
+        sync_part::pointer delta;
+        sync_outcome failure = sync_guarded([&] {
+            sync_part::pointer admitted = serve(port, bytes, reply);
+            if (admitted && what == shown::news) port.keep_news(*admitted);
+            if (admitted && !admitted->is_bottom()) delta = std::move(admitted);
+        });
+        if (delta && what != shown::nothing && !accept(*delta))
             reply.outcome = sync_outcome::rejected;
-        else if (admitted.news)
-            failure = sync_guarded([&] { port.merge(std::move(admitted.news)); });
+        else if (delta)
+            failure = sync_guarded([&] { port.merge(std::move(delta)); });
         if (failure != sync_outcome::ok) {
             reply.outcome = failure;
             reply.step = sync_step::none;
@@ -53,10 +64,6 @@ public:
     }
 
 private:
-    /// What a request asks to merge, and what of that is new. Each is null if it is nothing.
-    struct write {
-        sync_part::pointer delta, news;
-    };
     /// One request, on its way to a reply.
     struct call {
         const sync_port& port;
@@ -80,8 +87,8 @@ private:
         }
     };
 
-    /// Fills the reply.
-    write serve(const sync_port& port, bytes_view bytes, sync_reply& reply) {
+    /// Fills the reply. Returns what the request may merge, or null.
+    sync_part::pointer serve(const sync_port& port, bytes_view bytes, sync_reply& reply) {
         if (bytes.size() > port.sizes().longest_message())
             throw sync_refusal{sync_outcome::message_too_large};
         if (!has_sync_checksum<sync_request>(bytes)) throw sync_refusal{sync_outcome::malformed};
@@ -95,6 +102,7 @@ private:
             case sync_step::hello: greet(current); return {};
             case sync_step::compare: compare(current); return {};
             case sync_step::exchange: fetch(current); return admit(current);
+            case sync_step::pieces: cut_pieces(current); return {};
             case sync_step::none: break;
         }
         throw sync_refusal{sync_outcome::malformed};
@@ -138,7 +146,16 @@ private:
         hello.context = std::move(page.dots);
         hello.cursor = std::move(page.cursor);
         current.note(context_.outcome);
-        if (hello.cursor.empty()) context_ = {};
+        if (!hello.cursor.empty()) return;
+        context_ = {};
+        if ((current.request.capabilities & sync_capability::pieces) != 0) list_sections(current);
+    }
+    static void list_sections(const call& current) {
+        current.reply.capabilities |= sync_capability::pieces;
+        current.port.for_each_section([&](const section_port& section) {
+            if (piece_cutter::can_cut(section))
+                current.reply.hello.sections.push_back({section.id(), section.entries()});
+        });
     }
 
     // A cursor begins with the id of the pages that it is from. A client can read those to their
@@ -164,6 +181,13 @@ private:
             pages[i].cursor.bytes = w.take();
         }
         return pages.empty() ? dot_pages::page{} : pages[0];
+    }
+
+    static void cut_pieces(const call& current) {
+        const auto& places = current.request.places;
+        auto [finished, entries, cursor] =
+            piece_cutter::cut(current.port, {places.data(), places.size()}, current.sizes);
+        current.reply.pieces = {finished, entries->encode(), std::move(cursor)};
     }
 
     // One frame adds at most 5/8 of a message: eight times its size, the credit, and the ids.
@@ -222,20 +246,19 @@ private:
     }
 
     // A write that is refused leaves the rest of the reply, so the client can still download.
-    write admit(const call& current) {
+    sync_part::pointer admit(const call& current) {
         const auto& sent = current.request.exchange;
+        if (sent.delta.empty() && sent.cancelled.empty()) return nullptr;
         sync_part::pointer delta = current.decode_entries(sent.delta);
         if (!sent.cancelled.empty()) {
             const sync_part::pointer cancelled = current.decode_dots(sent.cancelled);
             if (current.reply.outcome == sync_outcome::ok) delta->merge(*cancelled->dots());
         }
         const std::size_t bytes = sent.delta.size() + sent.cancelled.size();
-        write admitted;
-        current.note(sync_guarded([&] {
-            admitted.news = admission_.admit(current.port, *delta, bytes);
-            if (admitted.news || !delta->is_bottom()) admitted.delta = std::move(delta);
-        }));
-        return admitted;
+        const sync_outcome verdict =
+            sync_guarded([&] { admission_.check(current.port, *delta, bytes); });
+        current.note(verdict);
+        return verdict == sync_outcome::ok ? std::move(delta) : nullptr;
     }
 
     sync_admission admission_;

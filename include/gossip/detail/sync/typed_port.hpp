@@ -5,6 +5,8 @@
 #include "../state/delta_reader.hpp"
 #include "../state/indexed_state.hpp"
 #include "port.hpp"
+#include "typed_part.hpp"
+#include "typed_section.hpp"
 #include "written_fields.hpp"
 
 #include <algorithm>
@@ -14,91 +16,11 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
 namespace joinery::gossip::detail {
-
-template <class State>
-class typed_sync_part final : public sync_part {
-public:
-    /// `path` is where the ids of the document's entries begin.
-    static pointer make(State&& value, crdt::entry_id path) {
-        return pointer(new typed_sync_part(std::move(value), path));
-    }
-    static pointer difference(const State& value, const State& known, crdt::entry_id path) {
-        pointer part = make_bottom(path);
-        detail::assign_difference(value_of(*part), value, known);
-        return part;
-    }
-    static pointer make_bottom(crdt::entry_id path) { return pointer(new typed_sync_part(path)); }
-    static State& value_of(sync_part& part) { return static_cast<typed_sync_part&>(part).value_; }
-    static const State& value_of(const sync_part& part) {
-        return static_cast<const typed_sync_part&>(part).value_;
-    }
-
-    std::optional<merge_forecast> foreseen; ///< of news, if it is at hand
-
-    bool is_bottom() const override { return detail::is_unwritten(value_); }
-    bool may_have_dots() const override { return detail::may_have_dots(value_); }
-    bool removes() const override { return crdt::removes(value_); }
-    std::size_t bytes() const override { return wire::encoded_size(value_); }
-    sync_blob encode() const override {
-        return is_bottom() ? sync_blob{} : sync_blob{wire::encode_nested(value_)};
-    }
-    void merge(const sync_part& other) override { crdt::merge(value_, value_of(other)); }
-    pointer without(const sync_part& known) const override {
-        return difference(value_, value_of(known), path_);
-    }
-    pointer dots() const override {
-        pointer part = make_bottom(path_);
-        detail::assign_context(value_of(*part), value_);
-        return part;
-    }
-    pointer entries(id_span ids) const override {
-        return make(crdt::fragment(value_, crdt::id_set({ids.begin(), ids.end()}), path_), path_);
-    }
-    pointer held(id_span ids) const override {
-        return make(crdt::held(value_, crdt::id_set({ids.begin(), ids.end()}), path_), path_);
-    }
-    void split(std::size_t room, function_ref<void(pointer)> f) const override {
-        crdt::split(value_, room, [&](State piece) { f(make(std::move(piece), path_)); });
-    }
-    void for_each_entry(function_ref<void(const entry&)> f) const override {
-        std::uint32_t nesting = 0;
-        crdt::for_each_entry(value_, key_measurer{f, {.nesting = &nesting}}, path_);
-    }
-    crdt::detail::tree_edits tree_edits() const override {
-        return crdt::detail::tree_edits_of(value_, path_);
-    }
-    std::vector<crdt::entry_id> overwritable_ids() const override {
-        return crdt::detail::overwritable_entries(value_, path_);
-    }
-    std::vector<crdt::entry_id> tombstone_ids() const override {
-        return crdt::detail::tombstone_entries(value_, path_);
-    }
-    std::size_t nesting() const override { return crdt::detail::deepest_nesting(value_); }
-
-private:
-    struct key_measurer {
-        function_ref<void(const entry&)> f;
-        crdt::detail::key_trail keys;
-        containers::column<std::byte> written = {};
-
-        crdt::detail::key_trail* trail() { return &keys; }
-        void operator()(crdt::entry_id id, const wire::digest&) {
-            written.clear();
-            if (keys.innermost != nullptr) keys.innermost->write(written);
-            f({id, written.size(), *keys.nesting});
-        }
-    };
-
-    explicit typed_sync_part(crdt::entry_id path) : path_(path) {}
-    typed_sync_part(State&& value, crdt::entry_id path) : value_(std::move(value)), path_(path) {}
-
-    State value_{};
-    crdt::entry_id path_;
-};
 
 /// A visitor of entries that tells whether a merge is going to give each of them just that version.
 struct forecast_check {
@@ -119,6 +41,9 @@ struct forecast_check {
 struct accept_all {
     bool operator()(const auto&) const { return true; }
 };
+
+template <class Accept>
+inline constexpr bool accepts_all = std::is_same_v<std::remove_cvref_t<Accept>, accept_all>;
 
 /// A user's accept function as a sync_accept.
 template <class State, class Accept>
@@ -173,6 +98,10 @@ public:
         return local.index(field);
     }
 
+    void for_each_section(function_ref<void(const section_port&)> f) const override {
+        detail::visit_sections<State>(local, 0, f);
+    }
+
     bool has_trees() const override { return crdt::detail::has_trees<State>(); }
     std::uint64_t merges() const override { return merges_; }
     std::unique_ptr<sync_port> port_of(part value) const override {
@@ -196,15 +125,14 @@ public:
         if (dots.is_bottom()) return bottom();
         return wrap(detail::cancellations_among(local.state(), typed::value_of(dots)));
     }
-    part news_if_replacing(const sync_part& delta) const override {
+    bool is_replacing(sync_part& delta) const override {
         merge_forecast foreseen = local.foresee(typed::value_of(delta));
         std::uint32_t nesting = 0;
         forecast_check check{foreseen, {.nesting = &nesting}};
         crdt::for_each_entry(typed::value_of(delta), check, local.path());
-        if (!check.has_all || nesting > options_.max_nesting) return nullptr;
-        part news = news_in(delta);
-        static_cast<typed&>(*news).foreseen = std::move(foreseen);
-        return news;
+        if (!check.has_all || nesting > options_.max_nesting) return false;
+        static_cast<typed&>(delta).foreseen = std::move(foreseen);
+        return true;
     }
     bool has_just(const sync_part& delta, id_span ids) const override {
         const crdt::id_set wanted({ids.begin(), ids.end()});
@@ -219,6 +147,9 @@ public:
     }
     part news_in(const sync_part& delta) const override {
         return typed::difference(typed::value_of(delta), local.state(), local.path());
+    }
+    void keep_news(sync_part& delta) const override {
+        detail::drop_known(typed::value_of(delta), local.state());
     }
     void merge(part delta) override {
         crdt::report found;
