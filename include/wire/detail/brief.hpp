@@ -113,17 +113,17 @@ struct brief_form<T> {
     /// `in` may still decline after a call.
     template <class F>
     static void read_each(brief_reader& in, F f) {
-        const std::size_t expected = in.u8();
-        std::size_t count = 0;
+        std::size_t left = in.u8();
+        in.require(left != 0);
         const auto read_one = [&]<class Field>(Field field) {
-            if (count == expected || !brief_reader(in).skip(Field::wire_id)) return;
+            if (left == 0 || !brief_reader(in).skip(Field::wire_id)) return;
             typename Field::template type<T> value{};
             if (read_field(in, Field::wire_id, value) == 0 || !in.ok()) return;
-            ++count;
+            --left;
             f(field, value);
         };
         [&]<class... Field>(fields<Field...>) { (read_one(Field{}), ...); }(fields_by_id<T>{});
-        in.require(count != 0 && count == expected);
+        in.require(left == 0);
     }
 
 private:

@@ -105,16 +105,9 @@ public:
         at_ += sizeof(I);
         return load_le<I>(at_ - sizeof(I));
     }
-    std::uint64_t varint() {
-        std::uint64_t value = 0;
-        for (unsigned shift = 0; shift < 64 && at_ != end_; shift += 7) {
-            const auto byte = std::to_integer<std::uint64_t>(*at_++);
-            value |= (byte & 0x7fU) << shift;
-            if (byte >= 0x80U) continue;
-            const bool is_overlong = shift != 0 && (byte == 0 || (shift == 63 && byte > 1));
-            return is_overlong ? declined<std::uint64_t>() : value;
-        }
-        return declined<std::uint64_t>();
+    [[gnu::always_inline]] std::uint64_t varint() {
+        if (at_ == end_ || *at_ >= std::byte{0x80}) return long_varint();
+        return std::to_integer<std::uint64_t>(*at_++);
     }
     /// varint() for a number that mostly has nine bytes.
     std::uint64_t stamp() {
@@ -134,6 +127,17 @@ public:
     }
 
 private:
+    std::uint64_t long_varint() {
+        std::uint64_t value = 0;
+        for (unsigned shift = 0; shift < 64 && at_ != end_; shift += 7) {
+            const auto byte = std::to_integer<std::uint64_t>(*at_++);
+            value |= (byte & 0x7fU) << shift;
+            if (byte >= 0x80U) continue;
+            const bool is_overlong = shift != 0 && (byte == 0 || (shift == 63 && byte > 1));
+            return is_overlong ? declined<std::uint64_t>() : value;
+        }
+        return declined<std::uint64_t>();
+    }
     template <class T>
     T declined() {
         decline();
