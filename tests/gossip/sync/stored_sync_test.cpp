@@ -289,16 +289,13 @@ TEST_CASE_FIXTURE(scene, "an import begins to arrive before any comparison (rule
 
 TEST_CASE_FIXTURE(scene, "no part of a refused update leaves in a piece (rule D19)") {
     phone.merge(imported_notes(500));
-    phone.update([](app& all, crdt::replica_id id) {
-        app delta{};
-        delta.notes = writing("locked", "text")(all.notes, id);
-        for (int i = 0; i < 300; ++i)
-            crdt::extend(delta.marks, all.marks.add(id, std::to_string(i)));
+    phone.update(&app::notes, [](note_map& notes, crdt::replica_id id) {
+        note_map delta = writing("allowed", std::string(1000, 'x'), 6)(notes, id);
+        crdt::extend(delta, writing("locked", "text")(notes, id));
         return delta;
     });
     CHECK(sync().status == sync_status::rejected);
     CHECK(on_server().size() == 500);
-    CHECK(server.state().marks.empty());
 }
 
 TEST_CASE_FIXTURE(scene, "a first download goes on after each restart (rule Y20)") {

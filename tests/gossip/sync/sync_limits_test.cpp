@@ -121,6 +121,7 @@ TEST_CASE("a write that would keep others from syncing is refused whole (rule Y1
     SUBCASE("a long request") {
         for (int i = 0; i < 40; ++i) put(writer, phone, std::to_string(i), std::string(999, 'x'));
     }
+    SUBCASE("a new entry above max_entry") { put(writer, phone, "key", std::string(21'000, 'x')); }
     SUBCASE("concurrent values that add up") {
         put(server, laptop, "key", std::string(15'000, 'x'));
         put(writer, phone, "key", std::string(15'000, 'y'));
