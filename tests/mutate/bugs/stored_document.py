@@ -35,7 +35,7 @@ BUGS: dict[str, list[Edit]] = {
     "D7_snapshot_has_unsent_updates": [
         ("record_rewriter", "outbox().empty() ? typed_.encode_state", "BUG || @")
     ],
-    "D7_unknown_fields_dropped": unless("store_port", "kept.merge(other.kept);"),
+    "D7_unknown_fields_dropped": unless("store", "all.kept.merge(kept);"),
     "D8_late_reply_taken": instead(
         "stored_client", "reply.request != wire::content_hash64(request_)", "false"
     ),
