@@ -30,6 +30,9 @@ void for_each_named(const L& state, const L& news, F& f) {
     if constexpr (wire::reflected<L>) {
         wire::for_each_field<L>(
             [&]<class Field>(Field) { for_each_named(Field::get(state), Field::get(news), f); });
+    } else if constexpr (requires { causal_access::live(news).for_keys_in(news.context(), f); }) {
+        for (const auto& entry : causal_access::live(news).entries()) f(entry.first);
+        causal_access::live(state).for_keys_in(news.context(), f);
     } else if constexpr (causal_type<L>) {
         const auto name = [&](const dot&, const auto& view) { f(*view.key); };
         causal_access::live(news).for_each(name);

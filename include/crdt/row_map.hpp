@@ -35,6 +35,11 @@ struct row_column {
 template <class K, class Row, class... Field>
 std::tuple<row_column<K, Row, Field>...> row_columns(wire::fields<Field...>);
 
+struct row_access {
+    /// The or_map that holds a field of all rows, also of those that are absent.
+    static const auto& column(const auto& rows, auto field) { return rows.column_in(rows, field); }
+};
+
 } // namespace detail
 
 /// Map from keys to rows that can be erased. A row is a struct of causal types.
@@ -86,17 +91,7 @@ public:
 
     /// A copy of the row, to be read.
     std::optional<Row> find(const K& key) const {
-        if (!contains(key)) return std::nullopt;
-        Row row{};
-        wire::for_each_field<Row>([&]<class Field>(Field) {
-            const auto* cell = column_of<Field>{}(*this).find(key);
-            if (cell == nullptr) return;
-            causal_context seen;
-            cell->for_each([&](const dot& d, const auto&) { seen.add(d); });
-            using type = typename Field::template type<Row>;
-            Field::get(row) = detail::causal_access::make<type>(*cell, std::move(seen));
-        });
-        return row;
+        return contains(key) ? std::optional(row_at(key)) : std::nullopt;
     }
     /// One field without a copy, as or_map::find gives it; null if the row or the field is empty.
     template <class C>
@@ -111,12 +106,12 @@ public:
     /// Calls f(key, row) in that order.
     template <class F>
     void for_each(F f) const {
-        for (const K& key : keys_) f(key, *find(key));
+        for (const K& key : keys_) f(key, row_at(key));
     }
     /// A copy of all rows.
     std::map<K, Row> value() const {
         std::map<K, Row> all;
-        for_each([&](const K& key, Row row) { all.emplace(key, std::move(row)); });
+        for_each([&](const K& key, Row row) { all.emplace_hint(all.end(), key, std::move(row)); });
         return all;
     }
     /// The same as a range. begin() copies.
@@ -129,6 +124,8 @@ public:
     friend bool operator==(const row_map&, const row_map&) = default;
 
 private:
+    friend detail::row_access;
+
     or_set<K> keys_;
     decltype(detail::row_columns<K, Row>(wire::fields_of<Row>{})) columns_;
 
@@ -142,6 +139,15 @@ private:
         }
     };
 
+    Row row_at(const K& key) const {
+        Row row{};
+        wire::for_each_field<Row>([&]<class Field>(Field) {
+            using type = typename Field::template type<Row>;
+            if (const auto* const cell = column_of<Field>{}(*this).find(key))
+                Field::get(row) = detail::causal_access::make<type>(*cell);
+        });
+        return row;
+    }
     template <class Name, class Getter, class Type>
     static auto& column_in(row_map& map, wire::field<Name, Getter, Type> field) {
         return column_of<decltype(field)>{}(map);

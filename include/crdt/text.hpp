@@ -28,6 +28,16 @@ public:
     const text_content& content() const { return *this; }
 };
 
+namespace detail {
+/// Converts the offset and the length of a change of a text from code points to another unit.
+template <text_unit Unit>
+void count_in(const text_content& text, auto& change) {
+    const std::size_t from = text.offset<Unit>(change.offset);
+    if (change.erased != 0) change.erased = text.offset<Unit>(change.offset + change.erased) - from;
+    change.offset = from;
+}
+} // namespace detail
+
 /// Text that many edit at the same time: no passage is torn, nothing erased is kept.
 ///
 /// State      dot -> place and code point for what is not erased, and the context of all dots seen.
@@ -102,11 +112,8 @@ public:
             f(converted);
         };
         // Splices go from the end to the start, so each one also holds in the text before them all.
-        return core::merge_with_changes(delta, report, [&](auto& each) {
-            const std::size_t end = this->template offset<Unit>(each.offset + each.erased);
-            each.offset = this->template offset<Unit>(each.offset);
-            each.erased = end - each.offset;
-        });
+        return core::merge_with_changes(
+            delta, report, [&](auto& each) { detail::count_in<Unit>(content(), each); });
     }
 
     const text_content& content() const { return core::live(); }

@@ -2,6 +2,7 @@
 // The usual delta has one entry, and allocates only what that entry owns.
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -157,6 +158,79 @@ TEST_CASE("a map stays sound if memory runs out while a merge splits a run of a 
     other.update(self, 2, [](auto& its, auto id) { return its.insert(id, 0, "ab"); });
     check(typed(1),
           other.update(self, 2, [](auto& its, auto id) { return its.insert(id, 2, "c"); }));
+}
+
+namespace {
+
+using pages = crdt::or_map<std::uint64_t, crdt::text>;
+using books = crdt::or_map<std::uint64_t, pages>;
+
+template <class Edit>
+books edit(books& all, crdt::replica_id by, std::uint64_t book, std::uint64_t page, Edit f) {
+    return all.update(by, book, [&](pages& some, auto id) { return some.update(id, page, f); });
+}
+auto inserting(std::size_t at, std::size_t letters) {
+    return [at, added = std::string(letters, 'x')](crdt::text& text, crdt::replica_id id) {
+        return text.insert(id, at, added);
+    };
+}
+auto erasing(std::size_t at, std::size_t letters) {
+    return [=](crdt::text& text, crdt::replica_id id) { return text.erase(id, at, letters); };
+}
+
+} // namespace
+
+TEST_CASE("texts in maps are changed wholly or not at all if memory runs out") {
+    books before;
+    for (std::uint64_t n = 0; n < 6; ++n)
+        edit(before, self, n % 2, n % 3, inserting(0, 10 + 30 * n));
+    books other = before;
+    const crdt::replica_id bert{2};
+    const std::vector<books> deltas{edit(other, bert, 0, 0, inserting(3, 200)),
+                                    edit(other, bert, 7, 7, inserting(0, 200)),
+                                    edit(other, bert, 1, 2, erasing(5, 100)), other.erase(bert, 0)};
+
+    const auto check = [&](const auto& change, bool is_merge) {
+        books after = before;
+        change(after);
+        bool has_failed = true;
+        for (std::size_t n = 0; has_failed; ++n) {
+            INFO(n, " allocations");
+            books state = before; // shares its texts with `before`
+            has_failed = runs_out(state, n, change);
+            REQUIRE(wire::decode<books>(wire::encode(state)) == state);
+            REQUIRE((state == before || state == after || (!is_merge && state.leq(after))));
+            state.merge(after);
+            REQUIRE(state == after);
+            state.clear(self); // finds each dot through the index
+            REQUIRE(state.empty());
+        }
+    };
+    for (const books& delta : deltas) check([&](books& state) { state.merge(delta); }, true);
+    check([&](books& state) { state.merge(other); }, true);
+    const auto paste = inserting(3, 200), begin = inserting(0, 200);
+    check([&](books& state) { edit(state, self, 0, 0, std::cref(paste)); }, false);
+    check([&](books& state) { edit(state, self, 7, 7, std::cref(begin)); }, false);
+    check([&](books& state) { edit(state, self, 1, 2, erasing(5, 100)); }, false);
+    check([&](books& state) { state.erase(self, 1); }, false);
+}
+
+TEST_CASE("a text in a map is written, copied, decoded and erased by runs, not by letters") {
+    constexpr std::size_t letters = 200'000, few = letters / 64;
+    books mine, theirs;
+    edit(theirs, {2}, 0, 0, inserting(0, 5));
+    books delta;
+    CHECK(allocations_of([&] { delta = edit(mine, self, 0, 0, inserting(0, letters)); }) < few);
+    const auto bytes = wire::encode(delta);
+    CHECK(allocations_of([&] { theirs.merge(wire::decode<books>(bytes)); }) < few);
+    CHECK(allocations_of([&] { delta = mine.erase(self, 0); }) < few);
+    CHECK(allocations_of([&] { theirs.merge(delta); }) < few);
+    const crdt::text_content& left = *theirs.find(0)->find(0);
+    CHECK(left.size() == 5);
+
+    crdt::text whole;
+    whole.insert(self, 0, std::string(letters, 'x'));
+    CHECK(allocations_of([&] { return crdt::text(whole).size(); }) == 0);
 }
 
 } // namespace allocations_test

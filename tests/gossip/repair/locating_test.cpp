@@ -162,6 +162,20 @@ TEST_CASE("what is cut by located ids is what a pass over the state cuts") {
     }
 }
 
+TEST_CASE("the first block of a text is located without a look at the others") {
+    indexed_state<everything> local(hasher);
+    everything s;
+    const auto write = [&](crdt::text& page, crdt::replica_id by) {
+        return page.insert(by, 0, string(6400, 'x'));
+    };
+    s.pages.update(me, "long", write);
+    local.assign(s);
+    const crdt::entry_id first = ids_of(s, local.path()).front();
+    const auto located = local.locate({&first, 1});
+    CHECK(crdt::fragment(s, located.ids(), local.path()).pages.find("long")->size() == 63);
+    CHECK(located.looks() < 10);
+}
+
 TEST_CASE("an index that resumes while the state changes locates every entry") {
     rng random(1);
     indexed_state<everything> local(hasher);

@@ -7,8 +7,8 @@
 #include "dot_columns.hpp"
 #include "dot_set.hpp"
 #include "dot_view.hpp"
-#include "key_hints.hpp"
 #include "keyed_columns.hpp"
+#include "keyed_stores.hpp"
 
 #include <algorithm>
 #include <compare>
@@ -131,20 +131,20 @@ private:
 /// Cost       O(log n) for a key and for a dot: dropping a dot looks at no other key.
 /// Source     Almeida et al. 2018, arXiv 1603.01529 (DotMap), with an index.
 template <element K, dot_store S>
-class dot_map {
+class dot_map : public detail::keyed_stores<K, S> {
+    using base = detail::keyed_stores<K, S>;
+
 public:
-    using view = detail::keyed_view<K, typename S::view>;
+    using typename base::place;
+    using typename base::view;
     /// Whether the keys are a plain column on the wire: where mostly one dot is below each.
     static constexpr bool bare = std::same_as<typename S::view, dot_set::view>;
     static constexpr std::size_t tables = S::tables + (bare ? 0 : 1);
     static constexpr std::size_t dot_memory =
         S::dot_memory + 80 + wire::detail::tree_memory<std::pair<K, S>> + 2 * sizeof(K) + 80;
 
-    /// Where the store of a key stands while it has dots.
-    using place = detail::map_entry<K, S>*;
-
     dot_map() = default;
-    dot_map(const dot_map& other) : stores_(other.stores_) { copy_index(other); }
+    dot_map(const dot_map& other) : base(other) { copy_index(other); }
     dot_map(dot_map&&) noexcept = default;
     dot_map& operator=(const dot_map& other) {
         if (this != &other) *this = dot_map(other);
@@ -154,12 +154,6 @@ public:
     ~dot_map() = default;
 
     std::size_t dot_count() const { return index_.size(); }
-    /// The keys and stores in order, each with `first` and `second`.
-    const auto& entries() const { return stores_; }
-    const S* below(const K& key) const {
-        const node* const found = entry_of(key);
-        return found == nullptr ? nullptr : &found->second;
-    }
     bool holds(const dot& d) const { return index_.contains(d); }
     std::optional<view> at(const dot& d) const {
         const auto* const found = index_.entry_of(d);
@@ -179,11 +173,11 @@ public:
             from->second.drop(d);
         } catch (...) {
             if (to->second.holds(d)) detail::take_back(to->second, d);
-            if (fresh) drop(to);
+            if (fresh) drop_entry(to);
             throw;
         }
         slot->second = to;
-        if (from->second.dot_count() == 0) drop(from);
+        drop_if_empty(from);
     }
     /// Precondition: d is held.
     void drop(const dot& d) { drop_at(index_.seek(d)); }
@@ -196,22 +190,6 @@ public:
     void for_each_in(const causal_context& seen, F f) const {
         detail::for_dots_in(index_, seen, [&](const auto& item) { f(item.first, view_of(item)); });
     }
-    template <class F>
-    void for_each_leaf(F f) const {
-        for (const auto& [key, store] : stores_)
-            store.for_each_leaf([&](const auto& below) { f(view{&key, below}); });
-    }
-    bool has_leaf(const view& v) const {
-        const S* const found = below(*v.key);
-        return found != nullptr && found->has_leaf(v.below);
-    }
-    template <class F>
-    void for_leaf(const view& v, F f) const {
-        const node* const found = entry_of(*v.key);
-        if (found == nullptr) return;
-        found->second.for_leaf(
-            v.below, [&](const dot& d, const auto& below) { f(d, view{&found->first, below}); });
-    }
 
     /// Takes the store under `key` out of its place for a change; settle() must follow before
     /// anything else.
@@ -223,7 +201,7 @@ public:
         try {
             index_.insert(index_.seek(added), {added, here});
         } catch (...) {
-            if (fresh) drop(here);
+            if (fresh) drop_entry(here);
             throw;
         }
         return std::exchange(here->second, S{});
@@ -268,6 +246,14 @@ public:
         settle(&*stores_.find(key), std::move(store), before, changed, seen, added);
     }
 
+    /// Moves a store under a key. If memory runs out, the map can only be destroyed. Precondition:
+    /// the map is empty.
+    void adopt(const K& key, S& store) {
+        if (store.dot_count() == 0) return;
+        node& entry = stores_.start([&] { return node{key, std::move(store)}; });
+        entry.second.for_each([&](const dot& d, const auto&) { index_.append({d, &entry}); });
+    }
+
     using columns = detail::keyed_columns<K, S, bare>;
     static void write_columns(wire::writer& w, std::span<const view> views) {
         columns::write(w, views);
@@ -293,9 +279,12 @@ private:
     template <class>
     friend struct wire::detail::brief_form;
 
-    using node = detail::map_entry<K, S>;
-    /// Behind pointers, so that an entry keeps its place; looking for a key, few of them are met.
-    using store_map = detail::ordered_chunks<K, S, detail::boxed<node>, 16>;
+    using base::drop_entry;
+    using base::drop_if_empty;
+    using base::hints_;
+    using base::make;
+    using base::stores_;
+    using typename base::node;
     using index_map = detail::ordered_chunks<dot, place>;
 
     static constexpr std::size_t table_bytes = 4;
@@ -304,26 +293,6 @@ private:
         return {&item.second->first, *item.second->second.at(item.first)};
     }
 
-    const node* entry_of(const K& key) const {
-        const place hinted = hints_.find(key);
-        return hinted != nullptr ? hinted : stores_.entry_of(key);
-    }
-    /// The entry of a key, and whether it is new.
-    std::pair<place, bool> make(const K& key) {
-        return make(key, [](const typename store_map::spot&) { return true; });
-    }
-    /// The same, but null if it would be new and admits(its spot) is false.
-    template <class Admits>
-    std::pair<place, bool> make(const K& key, Admits admits) {
-        if (const place hinted = hints_.find(key)) return {hinted, false};
-        hints_.follow(stores_);
-        const auto at = stores_.seek(key);
-        const bool fresh = at.entry == nullptr;
-        if (fresh && !admits(at)) return {nullptr, false};
-        const place here = fresh ? &stores_.insert(at, {key, S{}}) : at.entry;
-        hints_.note(here);
-        return {here, fresh};
-    }
     /// put() and drop() where the index was searched for the dot.
     void put_at(const typename index_map::spot& absent, const dot& d, const view& v) {
         put_at(absent, d, make(*v.key), [&](S& store) { store.put(d, v.below); });
@@ -340,7 +309,7 @@ private:
             put_below(here->second);
         } catch (...) { // memory ran out: as if nothing had been put
             if (indexed) index_.erase(index_.seek(d));
-            if (fresh) drop(here);
+            if (fresh) drop_entry(here);
             throw;
         }
     }
@@ -349,7 +318,7 @@ private:
             here->second.replace(d, v);
         } catch (...) { // a sequence drops its element first, and may then run out of memory
             if (!here->second.holds(d)) index_.erase(index_.seek(d));
-            if (here->second.dot_count() == 0) drop(here);
+            drop_if_empty(here);
             throw;
         }
     }
@@ -357,11 +326,7 @@ private:
         const auto [d, here] = *found.entry;
         here->second.drop(d); // first what may fail
         index_.erase(found);
-        if (here->second.dot_count() == 0) drop(here);
-    }
-    void drop(place here) {
-        hints_.forget(here);
-        stores_.erase(stores_.seek(here->first));
+        drop_if_empty(here);
     }
 
     void copy_index(const dot_map& other) {
@@ -370,7 +335,6 @@ private:
         auto copy = stores_.begin();
         for (const auto& original : other.stores_) copies.emplace(&original, &*copy++);
         for (const auto& [d, original] : other.index_) index_.append({d, copies.at(original)});
-        hints_.follow(stores_);
     }
 
     /// Forgets the dots of a context that are below an entry no more. False if it has fewer
@@ -457,12 +421,18 @@ private:
     }
     void hold(place here, S&& store) {
         here->second = std::move(store);
-        if (here->second.dot_count() == 0) drop(here);
+        drop_if_empty(here);
     }
 
-    store_map stores_;
     index_map index_;
-    detail::key_hints<K, node> hints_;
 };
+
+namespace detail {
+/// The store of an or_map whose values have the store S.
+template <class K, class S>
+struct map_of_stores {
+    using type = dot_map<K, S>;
+};
+} // namespace detail
 
 } // namespace joinery::crdt

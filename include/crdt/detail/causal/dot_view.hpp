@@ -7,6 +7,7 @@
 
 #include <compare>
 #include <cstddef>
+#include <type_traits>
 
 namespace joinery::crdt::detail {
 
@@ -66,6 +67,14 @@ void tell_entry(F& f, entry_id path, const keyed_view<K, Rest>& v, const Version
     tell_entry(f, key_scope(f, path, *v.key).path, v.below, versions...);
 }
 
+/// The name of a sequence's block, as a key. Unlike a dot, it may have the counter 0.
+struct block_name : dot {
+    void read(wire::reader& r) {
+        replica.read(r);
+        counter = r.varint();
+    }
+};
+
 /// Calls f() with `v`, which has keys alone, naming each entry that the known keys lead to. False
 /// if they are not known.
 template <class P, class F>
@@ -80,7 +89,8 @@ bool for_known_entries(const id_set& ids, entry_id path, keyed_view<K, Rest>& v,
         v.key = &key;
         below = below && for_known_entries(ids, path_of(path, key), v.below, f);
     };
-    return known_keys::for_each<K>(ids, path, enter) && below;
+    using decoded = std::conditional_t<std::is_same_v<K, dot>, block_name, K>;
+    return known_keys::for_each<decoded>(ids, path, enter) && below;
 }
 
 template <class P>

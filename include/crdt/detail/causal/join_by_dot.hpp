@@ -7,6 +7,7 @@
 #include "store_shortcuts.hpp"
 
 #include <cstddef>
+#include <utility>
 
 namespace joinery::crdt::detail {
 
@@ -14,7 +15,6 @@ namespace joinery::crdt::detail {
 ///
 /// Invariant  whatever asks for memory comes before the context is merged, and what is cancelled is
 ///            dropped after that, so that there is either nothing to undo or nothing left to fail.
-///            Only a sequence may fail to drop an element, which then stays until the next merge.
 template <class Store>
 class join_by_dot {
 public:
@@ -25,6 +25,7 @@ public:
     bool operator()(const Store& theirs, const causal_context& their_seen) {
         if (their_seen.interval_count() <= 2 && their_seen.tally() <= few)
             return join_few(theirs, their_seen);
+        if (seen_.empty() && live_.dot_count() == 0) return take_all(theirs, their_seen);
         if constexpr (is_dot_map<Store>)
             if (shares_most(theirs, their_seen))
                 return join(theirs, their_seen,
@@ -50,6 +51,13 @@ private:
             for (dot d{i.replica, i.first}; d.counter <= i.last; ++d.counter)
                 grew |= !theirs.holds(d) && store_shortcuts::drop_if_held(live_, d);
         return grew;
+    }
+
+    bool take_all(const Store& theirs, const causal_context& their_seen) {
+        causal_context seen = their_seen; // first all that may fail
+        live_ = Store(theirs);
+        seen_ = std::move(seen);
+        return true;
     }
 
     /// Precondition: `named` has all dots of their context in which the stores differ.

@@ -40,6 +40,32 @@ struct store_shortcuts {
         return true;
     }
 
+    /// put_if_absent() for the dots of another store that are in a context.
+    template <class Store>
+    static void copy(Store& into, const Store& from, const causal_context& among) {
+        if constexpr (requires { into.copy_from(from, among); })
+            into.copy_from(from, among);
+        else
+            from.for_each_in(among,
+                             [&](const dot& d, const auto& v) { put_if_absent(into, d, v); });
+    }
+
+    /// The live dots of a store, or those of them in a context.
+    template <class Store, class... Context>
+    static causal_context live_dots(const Store& store, const Context&... among) {
+        if constexpr (requires { store.live_dots(among...); }) {
+            return store.live_dots(among...);
+        } else {
+            causal_context dots;
+            const auto add = [&](const dot& d, const auto&) { dots.add(d); };
+            if constexpr (sizeof...(among) == 0)
+                store.for_each(add);
+            else
+                store.for_each_in(among..., add);
+            return dots;
+        }
+    }
+
     /// drop(), if the dot is held; else false.
     template <class Store>
     static bool drop_if_held(Store& store, const dot& d) {
@@ -52,15 +78,6 @@ struct store_shortcuts {
             store.drop(d);
         }
         return true;
-    }
-
-    /// Moves a store under a key of a map that is empty. If memory runs out, the map can only be
-    /// destroyed.
-    template <class K, class S>
-    static void adopt(dot_map<K, S>& map, const K& key, S& below) {
-        if (below.dot_count() == 0) return;
-        auto& entry = map.stores_.start([&] { return map_entry<K, S>{key, std::move(below)}; });
-        entry.second.for_each([&](const dot& d, const auto&) { map.index_.append({d, &entry}); });
     }
 
     /// Fills an empty store with ascending dots and their columns, which it may move from. What it

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "sequence_dots.hpp"
+#include "sequence_element.hpp"
 #include "sequence_leaves.hpp"
 
 #include <algorithm>
@@ -150,17 +151,21 @@ public:
         drop(place, 1);
     }
 
-    /// The elements of one run that follow a gap, and their number.
-    std::pair<piece, std::size_t> run_behind(const gap& at) const {
-        auto next = at;
-        if (!leaves_.all()[at.leaf]->after(at.in)) next = {at.leaf + 1, {}};
-        const auto& leaf = *leaves_.all()[next.leaf];
-        const auto n = leaf.run_behind(next.in);
-        const auto& run = leaf.runs()[next.in.run];
-        const auto start = next.in.unit;
-        const auto units = next.in.in < run.count ? next.in.start + run.units - start
-                                                  : leaf.runs()[next.in.run + 1].units;
-        return {Items::part(leaf.items(), start, units), n};
+    /// The run that has an element. Precondition: it is here, with a bunch of this state.
+    element_run<Items> run_with(const sequence_place& wanted) const {
+        const auto* leaf = leaves_.all()[hint_.leaf].get();
+        const sequence_run* run = &leaf->runs()[hint_.in.run];
+        std::size_t start = hint_.in.start;
+        if (!run->has(wanted)) {
+            const auto begins_before = [&](const auto& each) {
+                return compare_near(each->front(), wanted) <= 0;
+            };
+            const auto& all = leaves_.all();
+            leaf = std::partition_point(all.begin() + 1, all.end(), begins_before)[-1].get();
+            start = 0;
+            for (run = leaf->runs().data(); !run->has(wanted); ++run) start += run->units;
+        }
+        return {run->place(0), Items::part(leaf->items(), start, run->units), run->count};
     }
 
     /// Calls f(place of the first, elements, number) for the runs of n elements behind a gap.

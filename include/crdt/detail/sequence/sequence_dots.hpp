@@ -115,14 +115,14 @@ public:
     const blocks& all() const { return blocks_; }
     std::size_t size() const { return size_; }
 
-    /// Precondition: there is that block.
-    const blocks::value_type& block(const dot& key) const {
-        return last_.at != nullptr && last_.at->first == key ? *last_.at : *blocks_.find(key);
+    /// Null if no dot of the block is alive.
+    const blocks::value_type* block(const dot& key) const {
+        return last_.at != nullptr && last_.at->first == key ? last_.at : blocks_.entry_of(key);
     }
     sequence_place find(const dot& d) const {
-        const auto found = blocks_.find(block_of(d));
+        const auto* const found = block(block_of(d));
         const auto offset = offset_of(d);
-        if (found == blocks_.end() || (found->second.alive >> offset & 1U) == 0) return {};
+        if (found == nullptr || (found->second.alive >> offset & 1U) == 0) return {};
         return place_in(*found, offset);
     }
 

@@ -9,7 +9,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <utility>
-#include <vector>
 
 namespace joinery::crdt::detail {
 
@@ -26,11 +25,77 @@ std::strong_ordering compare_views(const sequence_element<Items>& a,
     const auto by_place = compare_places(a.place, b.place);
     return by_place != 0 ? by_place : Items::compare(a.value, b.value);
 }
+
+/// Elements that follow each other in one bunch and in a sequence, by reference.
 template <class Items>
-void put_payload(wire::writer& w, const sequence_element<Items>& v) {
-    w.u8(v.place.index < 0 ? 1 : 0);
-    w.fixed64(path_digest(v.place.in));
-    Items::put(w, v.value);
+struct element_run {
+    sequence_place first;
+    typename Items::piece items;
+    std::size_t count = 0;
+
+    sequence_place place(std::size_t i) const {
+        return {first.in, first.index + static_cast<std::int64_t>(i)};
+    }
+    sequence_dots::range counters() const { return sequence_dots::counters(first, count); }
+
+    /// n elements behind the first `skipped`.
+    element_run part(std::size_t skipped, std::size_t n) const {
+        if (items.size() == count) return {place(skipped), Items::part(items, skipped, n), n};
+        const auto from = Items::units(items, skipped);
+        const auto rest = Items::part(items, from, items.size() - from);
+        const auto units = skipped + n == count ? rest.size() : Items::units(rest, n);
+        return {place(skipped), Items::part(rest, 0, units), n};
+    }
+    element_run behind(std::size_t skipped) const { return part(skipped, count - skipped); }
+    /// The elements whose counters lie in a range. Precondition: there are some.
+    element_run within(std::uint64_t from, std::uint64_t to) const {
+        const auto [low, high] = counters();
+        from = (std::max)(from, low);
+        to = (std::min)(to, high);
+        return part(wire::as_size(first.index < 0 ? high - to : from - low),
+                    wire::as_size(to - from + 1));
+    }
+
+    /// Whether the first n elements equal those of another run.
+    bool has_items_of(const element_run& other, std::size_t n) const {
+        return Items::equal(part(0, n).items, other.part(0, n).items);
+    }
+
+    /// Calls f(place, element) in the order of the dots. Negative indexes have the reverse order.
+    template <class F>
+    void for_each_by_dot(F f) const {
+        if (first.index < 0) {
+            auto rest = items;
+            for (std::size_t i = count; i-- != 0;) {
+                const auto from = rest.size() - Items::last_units(rest);
+                f(place(i), Items::first(Items::part(rest, from, rest.size() - from)));
+                rest = Items::part(rest, 0, from);
+            }
+        } else {
+            std::size_t i = 0;
+            Items::for_each(items, [&](typename Items::payload value) { f(place(i++), value); });
+        }
+    }
+};
+
+/// Whether two lists of runs, which may be cut in other ways, have the same elements at the same
+/// places. It uses them up. Precondition: they have as many elements.
+template <class Runs>
+bool same_elements(Runs& mine, Runs& theirs) {
+    path_comparison paths;
+    for (auto x = mine.begin(), y = theirs.begin(); x != mine.end();) {
+        if (x->first.index != y->first.index || !paths.equal(x->first.in, y->first.in))
+            return false;
+        const auto n = (std::min)(x->count, y->count);
+        if (!x->has_items_of(*y, n)) return false;
+        for (auto* at : {&x, &y}) {
+            if ((*at)->count == n)
+                ++*at;
+            else
+                **at = (*at)->behind(n);
+        }
+    }
+    return true;
 }
 
 /// One run of elements whose dots lie in one block, or nothing.
@@ -49,6 +114,7 @@ struct lone_run {
         return *this;
     }
     lone_run& operator=(lone_run&& other) noexcept {
+        if (this == &other) return *this;
         path = std::move(other.path);
         index = other.index;
         count = std::exchange(other.count, 0);
@@ -83,6 +149,7 @@ struct lone_run {
         return first / sequence_block::size == last / sequence_block::size;
     }
     sequence_place first() const { return {path.get(), index}; }
+    element_run<Items> run() const { return {first(), Items::view(items), count}; }
     std::uint64_t alive() const {
         if (count == 0) return 0;
         const auto [low, high] = sequence_dots::counters(first(), count);
@@ -96,69 +163,5 @@ struct lone_run {
     dot block;
     typename Items::column items;
 };
-
-/// Walks over the n elements of a run in steps. Each call is f(place, remaining elements, their
-/// count), and returns how many elements it has consumed; 0 counts as 1.
-template <class Items, class F>
-void walk_run(const sequence_place& first, typename Items::piece all, std::size_t n, F f) {
-    for (std::size_t i = 0; i < n;) {
-        const sequence_place at{first.in, first.index + static_cast<std::int64_t>(i)};
-        const auto done = (std::max<std::size_t>)(f(at, all, n - i), 1);
-        i += done;
-        if (i == n) return;
-        const auto units = Items::units(all, done);
-        all = Items::part(all, units, all.size() - units);
-    }
-}
-/// How many elements from a place on have dots for which `is` holds.
-template <class Is>
-std::size_t dots_from(sequence_place at, std::size_t n, Is is) {
-    std::size_t some = 0;
-    for (; some < n && is({at.owner(), at.counter()}); ++at.index) ++some;
-    return some;
-}
-
-/// Whether two stores, which hold as many elements, have the same ones at the same places.
-template <class Items, class Store>
-bool same_elements(const Store& left, const Store& right) {
-    using piece = typename Items::piece;
-    struct run {
-        sequence_place first;
-        piece items;
-        std::size_t n;
-    };
-    const auto runs_of = [](const Store& s) {
-        std::vector<run> all;
-        s.for_runs([&](const sequence_place& first, piece items, std::size_t n) {
-            all.push_back({first, items, n});
-        });
-        return all;
-    };
-    auto mine = runs_of(left), theirs = runs_of(right);
-    std::size_t i = 0, j = 0;
-    path_comparison paths;
-    while (i < mine.size()) {
-        run &x = mine[i], &y = theirs[j];
-        if (x.first.index != y.first.index) return false;
-        if (!paths.equal(x.first.in, y.first.in)) return false;
-        const auto n = (std::min)(x.n, y.n);
-        const auto part = [&](const run& of) {
-            return of.n == n ? of.items.size() : Items::units(of.items, n);
-        };
-        const auto units = part(x);
-        if (units != part(y) ||
-            !Items::equal(Items::part(x.items, 0, units), Items::part(y.items, 0, units)))
-            return false;
-        const auto pass = [&](run& of, std::size_t& at) {
-            of.items = Items::part(of.items, units, of.items.size() - units);
-            of.first.index += static_cast<std::int64_t>(n);
-            of.n -= n;
-            if (of.n == 0) ++at;
-        };
-        pass(x, i);
-        pass(y, j);
-    }
-    return true;
-}
 
 } // namespace joinery::crdt::detail

@@ -41,11 +41,17 @@ struct characters {
     }
 
     static std::size_t count(piece of) {
-        return static_cast<std::size_t>(std::count_if(of.begin(), of.end(), begins));
+        return count_bytes(of, [](std::uint64_t word) { return ~word | word << 1U; });
     }
     /// The units of the first n elements.
     static std::size_t units(piece of, std::size_t n) {
         std::size_t at = 0;
+        while (n >= 8) { // so many elements have at least as many units
+            const std::size_t span = n / 8 * 8;
+            n -= count(piece(of.data() + at, span));
+            at += span;
+        }
+        while (at < of.size() && !begins(of[at])) ++at;
         for (; n != 0; --n) at += length(of[at]);
         return at;
     }
@@ -57,9 +63,9 @@ struct characters {
     }
     /// The units of UTF-16.
     static std::size_t wide(piece of) {
-        return count(of) + static_cast<std::size_t>(std::count_if(of.begin(), of.end(), [](char c) {
-                   return static_cast<unsigned char>(c) >= 0xf0;
-               }));
+        return count(of) + count_bytes(of, [](std::uint64_t word) {
+                   return word & word << 1U & word << 2U & word << 3U;
+               });
     }
     /// The first element.
     static payload first(piece of) {
@@ -68,6 +74,19 @@ struct characters {
         char32_t value = n == 1 ? byte(0) : byte(0) & (0x7fU >> n);
         for (std::size_t i = 1; i < n; ++i) value = (value << 6U) | (byte(i) & 0x3fU);
         return value;
+    }
+    /// Calls f(element) in order.
+    template <class F>
+    static void for_each(piece of, F f) {
+        for (const char *at = of.data(), *const end = at + of.size(); at != end;) {
+            if (const auto byte = static_cast<unsigned char>(*at); byte < 0x80) [[likely]] {
+                f(payload{byte});
+                ++at;
+            } else {
+                f(first(piece(at, end)));
+                at += length(*at);
+            }
+        }
     }
     /// A column of one element.
     static column column_of(payload value) {
@@ -99,8 +118,8 @@ struct characters {
     static bool equal(piece a, piece b) { return a == b; }
 
     static std::strong_ordering compare(payload a, payload b) { return a <=> b; }
-    static void put(wire::writer& w, payload value) { w.varint(value); }
     static std::size_t bytes(payload value) { return value < 0x80 ? 1 : column_of(value).size(); }
+    static std::size_t bytes(piece of) { return of.size(); }
 
     /// The bytes of all elements: `for_pieces` calls a function with each piece in order.
     template <class ForPieces>
@@ -135,6 +154,21 @@ struct characters {
         }
         return true;
     }
+
+private:
+    /// For how many bytes marks() sets the highest bit. It gets eight of them at a time.
+    template <class Marks>
+    static std::size_t count_bytes(piece of, Marks marks) {
+        constexpr std::uint64_t ones = 0x0101'0101'0101'0101U;
+        std::size_t sum = 0, at = 0;
+        for (std::uint64_t word = 0; of.size() - at >= sizeof word; at += sizeof word) {
+            std::memcpy(&word, of.data() + at, sizeof word);
+            sum += wire::as_size((marks(word) >> 7U & ones) * ones >> 56U);
+        }
+        for (; at != of.size(); ++at)
+            sum += wire::as_size(marks(static_cast<unsigned char>(of[at])) >> 7U & 1U);
+        return sum;
+    }
 };
 
 /// The elements of a list.
@@ -153,6 +187,10 @@ struct list_items {
     static std::size_t last_units(piece) { return 1; }
     static std::size_t wide(piece of) { return of.size(); }
     static payload first(piece of) { return &*of.front(); }
+    template <class F>
+    static void for_each(piece of, F f) {
+        for (const slot& each : of) f(&*each);
+    }
     static column column_of(payload value) {
         column made;
         made.reserve(1);
@@ -202,8 +240,12 @@ struct list_items {
     }
 
     static std::strong_ordering compare(payload a, payload b) { return compare_bytes(*a, *b); }
-    static void put(wire::writer& w, payload value) { wire::put(w, *value); }
     static std::size_t bytes(payload value) { return column_bytes(*value); }
+    static std::size_t bytes(piece of) {
+        std::size_t sum = 0;
+        for (const slot& each : of) sum += bytes(&*each);
+        return sum;
+    }
 };
 
 } // namespace joinery::crdt::detail

@@ -4,6 +4,7 @@
 #include "sequence_path.hpp"
 
 #include <algorithm>
+#include <bit>
 #include <cstddef>
 #include <cstdint>
 #include <utility>
@@ -20,6 +21,9 @@ struct sequence_run {
 
     sequence_place place(std::uint32_t i) const { return {in, first + i}; }
     std::int64_t last() const { return first + (count - 1); }
+    bool has(const sequence_place& element) const {
+        return element.in == in && first <= element.index && element.index <= last();
+    }
     /// Whether an element goes on behind this run.
     bool goes_on(const sequence_place& next) const {
         return next.in == in && next.index - 1 == last();
@@ -152,7 +156,7 @@ public:
         if (at.in != 0 && at.in + 1 < runs_[at.run].count) make_room(1);
     }
     /// Room for one more of several erasures that follow each other; each may split a run.
-    void expect_hole() { make_room(4 + ++holes_); }
+    void expect_hole() { make_room(4 + std::bit_ceil(++holes_)); }
 
     /// Puts elements into a gap, which is then behind them. If memory runs out, nothing has
     /// changed; then there is also room to take them out again. Precondition: has_room().

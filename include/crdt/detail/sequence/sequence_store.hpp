@@ -1,19 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../../containers/copy_on_write.hpp"
 #include "../causal/dot_store.hpp"
+#include "dot_blocks.hpp"
 #include "sequence_body.hpp"
 #include "sequence_element.hpp"
 #include "sequence_items.hpp"
 #include "sequence_place.hpp"
+#include "sequence_views.hpp"
 
 #include <algorithm>
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
-#include <memory>
 #include <optional>
-#include <tuple>
 #include <utility>
 
 #include <boost/container/small_vector.hpp>
@@ -22,7 +23,8 @@ namespace joinery::crdt::detail {
 
 /// Live dots with an element and its place each.
 ///
-/// State      one run of elements within one block of dots, in the object itself; or a body.
+/// State      one run of elements within one block of dots, in the object itself; or a body,
+///            which copies share until one of them changes.
 /// Value      an entry is a block: the live dots of 64 counters of a replica.
 /// Cost       O(log n) for neighbours; a join the same for each run of the smaller side.
 template <class Items>
@@ -33,37 +35,18 @@ public:
     using body = sequence_body<Items>;
     using element_view = sequence_element<Items>;
     using view = keyed_view<dot, element_view>;
-    static constexpr std::size_t tables = 0;
-    static constexpr std::size_t dot_memory = 512 + Items::memory;
-
-    /// Never read: a sequence has bytes of its own, see sequence_codec.
-    struct columns {
-        void read(wire::reader& r, std::size_t n);
-        view at(std::size_t i) const;
-    };
-
-    sequence_store() = default;
-    sequence_store(const sequence_store& other)
-        : lone_(other.lone_), body_(other.body_ ? std::make_unique<body>(*other.body_) : nullptr) {}
-    sequence_store(sequence_store&&) noexcept = default;
-    sequence_store& operator=(const sequence_store& other) {
-        if (this != &other) *this = sequence_store(other);
-        return *this;
-    }
-    sequence_store& operator=(sequence_store&& other) noexcept {
-        if (this == &other) return *this;
-        lone_ = std::move(other.lone_);
-        body_ = std::move(other.body_);
-        return *this;
-    }
-    ~sequence_store() = default;
+    using columns = no_columns<view>;
+    using run = element_run<Items>;
+    using runs = boost::container::small_vector<run, 2>;
 
     std::size_t dot_count() const { return body_ ? body_->size() : lone_.count; }
     bool holds(const dot& d) const { return static_cast<bool>(place_of(d)); }
     std::optional<view> at(const dot& d) const {
-        const auto place = place_of(d);
-        if (!place) return std::nullopt;
-        return view{key_of(d), {{}, place, finder(*this)(place)}};
+        std::optional<view> found;
+        const auto note = [&](const dot&, const view& v) { found = v; };
+        const auto [name, bit] = dot_block::of(d);
+        if ((alive_in(name) & bit) != 0) dot_visitor(*this, note)(name, bit);
+        return found;
     }
     /// Precondition: d is not held.
     void put(const dot&, const view& v) {
@@ -79,8 +62,9 @@ public:
     /// Precondition: d is held. If memory runs out for splitting a run, nothing has changed.
     void drop(const dot& d) {
         if (!body_ && lone_.drop_end(place_of(d).index)) return;
-        grown().drop_one(place_of(d));
-        if (body_->size() == 0) body_.reset();
+        body& here = grown();
+        here.drop_one(place_of(d));
+        shrink();
     }
 
     /// Puts elements of one run, whose dots are not here.
@@ -98,7 +82,7 @@ public:
     }
     /// False if a dot was appended twice; all is then to be thrown away.
     bool finish() noexcept {
-        if (body_) body_->finish();
+        if (body_) body_.to_change().finish();
         return !body_ || body_->by_dot().each_once();
     }
 
@@ -111,9 +95,9 @@ public:
         }
         for (const auto& leaf : body_->in_order().all()) {
             std::size_t unit = 0;
-            for (const auto& run : leaf->runs()) {
-                f(run.place(0), Items::part(leaf->items(), unit, run.units), run.count);
-                unit += run.units;
+            for (const auto& each : leaf->runs()) {
+                f(each.place(0), Items::part(leaf->items(), unit, each.units), each.count);
+                unit += each.units;
             }
         }
     }
@@ -121,15 +105,12 @@ public:
     /// Calls f(dot, view) in dot order.
     template <std::invocable<const dot&, const view&> F>
     void for_each(F f) const {
-        finder value(*this);
-        for_blocks([&](const dot& key, std::uint64_t alive) { visit(key, alive, value, f); });
+        for_blocks(dot_visitor(*this, f));
     }
     /// The same for the dots in `seen`.
     template <class F>
     void for_each_in(const causal_context& seen, F f) const {
-        finder value(*this);
-        for_blocks_in(seen,
-                      [&](const dot& key, std::uint64_t named) { visit(key, named, value, f); });
+        for_blocks_in(seen, dot_visitor(*this, f));
     }
     /// Calls f(view) once a block.
     template <class F>
@@ -140,92 +121,110 @@ public:
     /// Calls f(dot, view) for the dots of the block that `v` names, in dot order.
     template <class F>
     void for_leaf(const view& v, F f) const {
-        finder value(*this);
-        if (!body_) {
-            if (lone_.count != 0 && *v.key == lone_.block)
-                visit(lone_.block, lone_.alive(), value, f);
-            return;
-        }
-        const auto found = body_->by_dot().all().find(*v.key);
-        if (found != body_->by_dot().all().end())
-            visit(found->first, found->second.alive, value, f);
+        if (const auto dots = alive_in(*v.key); dots != 0) dot_visitor(*this, f)(*v.key, dots);
     }
     /// The bytes of an element, its path apart.
     static std::size_t view_bytes(const view& v) { return Items::bytes(v.below.value); }
 
-    /// What a join has yet to take out: live dots by blocks.
-    struct received {
-        bool changed = false;
-        boost::container::small_vector<std::pair<dot, std::uint64_t>, 1> gone;
-    };
-    /// The first half of the causal join of stores whose contexts are `seen` and `their_seen`: puts
-    /// what is new here. forget() is the other half, which asks for no memory.
-    received receive(const sequence_store& theirs, const causal_context& seen,
-                     const causal_context& their_seen, report* found) {
-        received made;
-        if (seen.empty() && dot_count() == 0) { // in a map, `seen` may lack the live dots
-            *this = theirs;
-            made.changed = dot_count() != 0;
-            return made;
-        }
-        path_comparison paths;
-        theirs.for_runs([&](const sequence_place& first, piece all, std::size_t n) {
-            made.changed |= receive_run(first, all, n, seen, paths, found);
-        });
-        if (their_seen.size() == theirs.dot_count()) return made; // nothing but additions
-        for_blocks_in(their_seen, [&](const dot& key, std::uint64_t named) {
-            const auto gone = named & ~theirs.alive_in(key);
-            if (gone != 0) made.gone.emplace_back(key, gone);
-        });
-        const bool whole = !body_ && !made.gone.empty() && made.gone[0].second == lone_.alive();
-        if (!made.gone.empty() && !whole) make_room(made);
-        return made;
+    /// The live dots of a block.
+    std::uint64_t alive_in(const dot& name) const {
+        if (!body_) return name == lone_.block ? lone_.alive() : 0;
+        const auto* const found = body_->by_dot().block(name);
+        return found == nullptr ? 0 : found->second.alive;
     }
-    void forget(const received& by) {
-        if (by.gone.empty()) return;
-        if (!body_) {
-            lone_ = {};
-            return;
-        }
-        for (const auto& [key, gone] : by.gone)
-            for_stretches(key, gone, [&](const sequence_place& first, std::size_t n) {
-                body_->drop(first, n);
-            });
-        if (body_->size() == 0) body_.reset();
+    /// The same for the block that a view names.
+    dot_block block_of(const view& leaf) const { return {*leaf.key, alive_in(*leaf.key)}; }
+    /// Calls f(name, live dots) for each block, upwards.
+    template <class F>
+    void for_blocks(F f) const {
+        if (body_)
+            for (const auto& [name, block] : body_->by_dot().all()) f(name, block.alive);
+        else if (lone_.count != 0)
+            f(lone_.block, lone_.alive());
     }
-    /// Puts into `delta` what `known` lacks, `unknown` being the dots that only this side has seen;
-    /// the dots returned are to be claimed beside those.
-    causal_context lacking(const sequence_store& known, const causal_context& seen,
-                           const causal_context& unknown, sequence_store& delta) const {
-        const auto is_unknown = [&](const dot& d) { return unknown.contains(d); };
-        if (!unknown.empty())
-            walk([&](const sequence_place& at, piece rest, std::size_t n) {
-                const auto some = dots_from(at, n, is_unknown);
-                if (some != 0)
-                    delta.put_run(at, Items::part(rest, 0, Items::units(rest, some)), some);
-                return some;
-            });
-        causal_context cancelled;
-        const auto compare = [&](const dot& d, const element_view& theirs) {
-            const auto mine = this->at(d);
-            if (mine && compare_views(theirs, mine->below) >= 0) return;
-            cancelled.add(d);
-            if (mine) delta.put(d, *mine);
+    /// The same for the dots in `seen`; a block may come in several parts.
+    template <class F>
+    void for_blocks_in(const causal_context& seen, F f) const {
+        const auto give = [&](const dot& name, std::uint64_t dots) {
+            if (dots != 0) f(name, dots);
         };
-        if (seen.size() < known.dot_count() / 16) { // a small delta does not pay for a whole walk
-            known.for_each_in(seen, [&](const dot& d, const view& v) { compare(d, v.below); });
-            return cancelled;
-        }
-        path_comparison paths;
-        known.walk([&](const sequence_place& at, piece rest, std::size_t n) {
-            const dot d{at.owner(), at.counter()};
-            if (!seen.contains(d)) return std::size_t{0};
-            if (const auto same = as_here(at, rest, n, paths); same != 0) return same;
-            compare(d, {{}, at, Items::first(rest)});
-            return std::size_t{0};
-        });
-        return cancelled;
+        if (body_)
+            for_entries_in(body_->by_dot().all(), seen, [&](const auto& entry, std::uint64_t dots) {
+                give(entry.first, dots & entry.second.alive);
+            });
+        else if (lone_.count != 0)
+            give(lone_.block, lone_.alive() & dots_in(seen, lone_.block));
     }
+    /// The greatest number of steps in a path.
+    std::uint32_t deepest_place() const {
+        std::uint32_t deepest = 0;
+        for_runs([&](const sequence_place& first, piece, std::size_t) {
+            deepest = (std::max)(deepest, first.in->depth);
+        });
+        return deepest;
+    }
+
+    // The dots that the following members take must be live in the store that they are read from.
+
+    /// Calls f(view that names the block, run) for the elements of some dots, in dot order.
+    template <class F>
+    void for_runs_in(const dot_block& some, F f) const {
+        const auto* const block = body_ ? body_->by_dot().block(some.name) : nullptr;
+        const view leaf{body_ ? &block->first : &lone_.block, {}};
+        const auto run_at = [&](const dot& d) {
+            if (!body_) return lone_.run();
+            return body_->run_with(sequence_dots::place_in(*block, sequence_dots::offset_of(d)));
+        };
+        some.for_each_interval([&](const causal_context::interval& range) {
+            for_runs_between(range, run_at, [&](const run& each) { f(leaf, each); });
+        });
+    }
+    /// The elements of some dots, in the order of the sequence.
+    runs runs_of(const dot_blocks& dots) const;
+
+    /// Calls f(dots, order of this store's content to the other's) for the dots whose places or
+    /// elements differ in two stores.
+    template <class F>
+    void for_each_conflict(const sequence_store& other, const dot_blocks& dots, F& f) const {
+        if (has_same(other, dots)) return;
+        for (const dot_block& block : dots)
+            block.for_each_dot([&](const dot& d) {
+                const auto order = compare_views(at(d)->below, other.at(d)->below);
+                if (order != 0) f(dot_block::of(d), order);
+            });
+    }
+
+    /// Puts elements of another store, whose dots are not here. If memory runs out, some are here.
+    void add(const sequence_store& from, const dot_blocks& dots) {
+        if (dots.count() != from.dot_count())
+            for (const run& each : from.runs_of(dots)) put_run(each.first, each.items, each.count);
+        else if (dot_count() == 0)
+            *this = from;
+        else
+            from.for_runs([this](const sequence_place& first, piece all, std::size_t n) {
+                put_run(first, all, n);
+            });
+    }
+
+    /// The two halves of taking dots out. Only the first allocates, and it changes nothing. The
+    /// store must not be changed or copied between them.
+    using removal = dot_blocks;
+    removal prepare_removal(dot_blocks dots) {
+        if (dots.count() == dot_count()) return dots;
+        body& here = grown();
+        for_stretches(
+            dots, [&](const sequence_place& first, std::size_t n) { here.make_room(first, n); });
+        return dots;
+    }
+    void remove(const removal& dots) noexcept {
+        if (dots.count() == dot_count()) return void(*this = {});
+        body& here = body_.to_change();
+        for_stretches(dots,
+                      [&](const sequence_place& first, std::size_t n) { here.drop(first, n); });
+    }
+    /// Undoes insertions after a failure: of each block it keeps the dots in stays(name).
+    template <class Stays>
+    void keep(const Stays& stays) noexcept;
 
     /// How much there is of everything.
     sequence_size measure() const {
@@ -249,44 +248,35 @@ public:
     /// The elements in order and by dot; of a small sequence a copy, which `with` is given.
     template <class F>
     decltype(auto) with_body(F with) const {
-        if (body_) return with(std::as_const(*body_));
+        if (body_) return with(*body_);
         body made;
         if (lone_.count != 0) made.put(lone_.first(), Items::view(lone_.items), lone_.count);
         return with(std::as_const(made));
     }
-    /// The same to be changed; shrink() must follow what takes out.
+    /// The same to be changed until the store is next copied; shrink() must follow what takes out.
     body& grown() {
-        if (!body_) {
-            auto made = std::make_unique<body>();
-            if (lone_.count != 0) made->put(lone_.first(), Items::view(lone_.items), lone_.count);
-            body_ = std::move(made);
+        if (!body_ && lone_.count != 0) {
+            containers::copy_on_write<body> larger;
+            larger.to_change().put(lone_.first(), Items::view(lone_.items), lone_.count);
+            body_ = std::move(larger);
             lone_ = {};
         }
-        return *body_;
+        return body_.to_change();
     }
     void shrink() noexcept {
         if (body_ && body_->size() == 0) body_.reset();
     }
 
     friend bool operator==(const sequence_store& a, const sequence_store& b) {
-        return a.dot_count() == b.dot_count() && same_elements<Items>(a, b);
+        if (a.dot_count() != b.dot_count()) return false;
+        if (a.body_ && a.body_.shares_with(b.body_)) return true;
+        runs mine = a.all_runs(), theirs = b.all_runs();
+        return same_elements(mine, theirs);
     }
 
 private:
     using lone = lone_run<Items>;
 
-    /// Finds the elements at places that mostly follow each other.
-    class finder;
-
-    const dot* key_of(const dot& d) const {
-        return body_ ? &body_->by_dot().all().find(sequence_dots::block_of(d))->first
-                     : &lone_.block;
-    }
-    std::uint64_t alive_in(const dot& key) const {
-        if (!body_) return key == lone_.block ? lone_.alive() : 0;
-        const auto found = body_->by_dot().all().find(key);
-        return found == body_->by_dot().all().end() ? 0 : found->second.alive;
-    }
     sequence_place place_of(const dot& d) const {
         if (body_) return body_->by_dot().find(d);
         if ((alive_in(sequence_dots::block_of(d)) >> sequence_dots::offset_of(d) & 1U) == 0)
@@ -295,206 +285,89 @@ private:
         return {lone_.path.get(), lone_.index < 0 ? -counter : counter};
     }
 
-    /// Calls f(name, live dots) for each block, in order.
-    template <class F>
-    void for_blocks(F f) const {
-        if (body_)
-            for (const auto& [key, block] : body_->by_dot().all()) f(key, block.alive);
-        else if (lone_.count != 0)
-            f(lone_.block, lone_.alive());
-    }
-    /// The same for those of them that are in `seen`, perhaps in several parts.
-    template <class F>
-    void for_blocks_in(const causal_context& seen, F f) const;
-    /// Calls f(place of the first, number) for stretches of some live dots of a block. f may take
-    /// them out.
-    template <class F>
-    void for_stretches(const dot& key, std::uint64_t some, F f) const {
-        while (some != 0) {
-            const auto offset = static_cast<unsigned>(std::countr_zero(some));
-            const auto& entry = body_->by_dot().block(key);
-            const auto n = entry.second.length(offset, some);
-            auto first = sequence_dots::place_in(entry, offset);
-            if (first.index < 0) first.index -= n - 1;
-            some &= ~sequence_block::mask(offset, offset + n - 1);
-            f(first, n);
+    /// Calls f(run) for the elements of an interval of live dots, in dot order. run_at(dot) gives
+    /// the whole run that has a dot.
+    template <class RunAt, class F>
+    static void for_runs_between(const causal_context::interval& range, const RunAt& run_at, F f) {
+        for (dot next{range.replica, range.first}; next.counter <= range.last;) {
+            const run some = run_at(next).within(next.counter, range.last);
+            next.counter += some.count;
+            f(some);
         }
     }
-    template <class F>
-    void visit(const dot& key, std::uint64_t some, finder& value, F& f) const {
-        for (; some != 0; some &= some - 1) {
-            const dot d{key.replica, key.counter * sequence_block::size +
-                                         static_cast<unsigned>(std::countr_zero(some))};
-            const auto place = place_of(d);
-            f(d, view{&key, {{}, place, value(place)}});
-        }
+    runs all_runs() const {
+        runs all;
+        for_runs([&](const sequence_place& first, piece items, std::size_t n) {
+            all.push_back({first, items, n});
+        });
+        return all;
+    }
+    bool has_same(const sequence_store& other, const dot_blocks& dots) const {
+        if (body_ && body_.shares_with(other.body_)) return true;
+        runs mine = runs_of(dots), theirs = other.runs_of(dots);
+        return same_elements(mine, theirs);
     }
 
+    /// Calls f(place of the first, number) for stretches of some live dots. f may take them out.
     template <class F>
-    void walk(F f) const {
-        for_runs([&](const sequence_place& first, piece all, std::size_t n) {
-            walk_run<Items>(first, all, n, f);
-        });
-    }
-    std::size_t as_here(const sequence_place& at, piece rest, std::size_t n,
-                        path_comparison& paths) const;
-    bool receive_run(const sequence_place& first, piece all, std::size_t n,
-                     const causal_context& seen, path_comparison& paths, report* found);
-    bool reconcile(const dot& d, const element_view& theirs, report* found);
-    void make_room(const received& made) {
-        auto& here = grown();
-        for (const auto& [key, gone] : made.gone)
-            for_stretches(key, gone, [&](const sequence_place& first, std::size_t n) {
-                here.make_room(first, n);
-            });
+    void for_stretches(const dot_blocks& dots, F f) const {
+        for (auto [name, left] : dots)
+            while (left != 0) {
+                const auto offset = static_cast<unsigned>(std::countr_zero(left));
+                const auto& entry = *body_->by_dot().block(name);
+                const auto n = entry.second.length(offset, left);
+                auto first = sequence_dots::place_in(entry, offset);
+                if (first.index < 0) first.index -= n - 1;
+                left &= ~sequence_block::mask(offset, offset + n - 1);
+                f(first, n);
+            }
     }
 
     lone lone_;
-    std::unique_ptr<body> body_;
+    containers::copy_on_write<body> body_;
 };
 
 template <class Items>
-class sequence_store<Items>::finder {
-public:
-    explicit finder(const sequence_store& in) : in_(in) {}
-
-    typename Items::payload operator()(const sequence_place& wanted) {
-        if (run_.in != wanted.in || wanted.index < run_.first || wanted.index > run_.last())
-            enter(wanted);
-        else
-            step_to(wanted.index);
-        index_ = wanted.index;
-        return Items::first(Items::part(items_, unit_, items_.size() - unit_));
+auto sequence_store<Items>::runs_of(const dot_blocks& dots) const -> runs {
+    if (dots.count() == dot_count()) return all_runs();
+    runs found;
+    if (dots.empty()) return found;
+    const causal_context wanted = dots.context();
+    if (body_ && dots.count() < dot_count() / 4) { // a small part does not pay for a whole walk
+        const auto run_at = [&](const dot& d) { return body_->run_with(place_of(d)); };
+        for (const auto& range : wanted.intervals())
+            for_runs_between(range, run_at, [&](const run& each) { found.push_back(each); });
+        if (found.size() > 1)
+            std::sort(found.begin(), found.end(), [](const run& a, const run& b) {
+                return compare_near(a.first, b.first) < 0;
+            });
+        return found;
     }
-
-private:
-    void enter(const sequence_place& wanted) {
-        if (!in_.body_) {
-            const auto& only = in_.lone_;
-            items_ = Items::view(only.items);
-            run_ = {only.path.get(), only.index, only.count,
-                    static_cast<std::uint32_t>(items_.size())};
-        } else {
-            const auto gap = in_.body_->find(wanted, compare_near);
-            const auto& all = in_.body_->in_order().all();
-            const bool behind = !all[gap.leaf]->after(gap.in);
-            const auto& leaf = *all[gap.leaf + (behind ? 1 : 0)];
-            std::size_t run = behind ? 0 : gap.in.run, start = behind ? 0 : gap.in.start;
-            if (!behind && gap.in.in == leaf.runs()[run].count) start += leaf.runs()[run++].units;
-            run_ = leaf.runs()[run];
-            items_ = Items::part(leaf.items(), start, run_.units);
-        }
-        unit_ = Items::units(items_, static_cast<std::size_t>(wanted.index - run_.first));
-    }
-    void step_to(std::int64_t index) {
-        if (run_.units == run_.count)
-            unit_ = static_cast<std::size_t>(index - run_.first);
-        else if (index == index_ + 1)
-            unit_ += Items::units(Items::part(items_, unit_, items_.size() - unit_), 1);
-        else if (index == index_ - 1)
-            unit_ -= Items::last_units(Items::part(items_, 0, unit_));
-        else
-            unit_ = Items::units(items_, static_cast<std::size_t>(index - run_.first));
-    }
-
-    const sequence_store& in_;
-    sequence_run run_;
-    piece items_; ///< of the run
-    std::int64_t index_ = 0;
-    std::size_t unit_ = 0;
-};
-
-template <class Items>
-template <class F>
-void sequence_store<Items>::for_blocks_in(const causal_context& seen, F f) const {
-    constexpr auto size = sequence_block::size;
-    const auto within = [&](const dot& key, std::uint64_t alive,
-                            const causal_context::interval& i) {
-        const auto start = key.counter * size;
-        const auto from = i.first > start ? i.first - start : 0;
-        const auto last = (std::min)(i.last - start, size - 1);
-        const auto named =
-            alive & sequence_block::mask(static_cast<unsigned>(from), static_cast<unsigned>(last));
-        if (named != 0) f(key, named);
-    };
-    for (const auto& i : seen.intervals()) {
-        if (!body_) {
-            if (lone_.count != 0 && i.replica == lone_.block.replica &&
-                i.first / size <= lone_.block.counter && lone_.block.counter <= i.last / size)
-                within(lone_.block, lone_.alive(), i);
-            continue;
-        }
-        const auto& all = body_->by_dot().all();
-        for (auto at = all.lower_bound({i.replica, i.first / size});
-             at != all.end() && at->first.replica == i.replica &&
-             at->first.counter <= i.last / size;
-             ++at)
-            within(at->first, at->second.alive, i);
-    }
-}
-
-/// Puts what is new of a run, and compares what is here already.
-template <class Items>
-bool sequence_store<Items>::receive_run(const sequence_place& first, piece all, std::size_t n,
-                                        const causal_context& seen, path_comparison& paths,
-                                        report* found) {
-    if (seen.last(first.owner()) < sequence_dots::counters(first, n).first) {
-        put_run(first, all, n);
-        return true;
-    }
-    bool changed = false;
-    walk_run<Items>(first, all, n, [&](const sequence_place& at, piece rest, std::size_t left) {
-        const auto fresh = dots_from(at, left, [&](const dot& d) { return !seen.contains(d); });
-        if (fresh != 0) {
-            put_run(at, Items::part(rest, 0, Items::units(rest, fresh)), fresh);
-            changed = true;
-            return fresh;
-        }
-        if (const auto same = as_here(at, rest, left, paths); same != 0) return same;
-        const dot d{at.owner(), at.counter()};
-        if (holds(d) && reconcile(d, {{}, at, Items::first(rest)}, found)) {
-            changed = true;
-            paths = {}; // a bunch may be gone
-        }
-        return std::size_t{0};
+    for_runs([&](const sequence_place& first, piece items, std::size_t n) {
+        const run whole{first, items, n};
+        const auto before = static_cast<std::ptrdiff_t>(found.size());
+        const auto [low, high] = whole.counters();
+        wanted.for_each_in(first.owner(), low, high, [&](const causal_context::interval& range) {
+            found.push_back(whole.within(range.first, range.last));
+        });
+        if (first.index < 0) std::reverse(found.begin() + before, found.end());
     });
-    return changed;
+    return found;
 }
 
-/// How many elements of a run are here with the same places, side by side, and are equal.
 template <class Items>
-std::size_t sequence_store<Items>::as_here(const sequence_place& at, piece rest, std::size_t n,
-                                           path_comparison& paths) const {
-    const auto mine = place_of({at.owner(), at.counter()});
-    if (!mine || mine.index != at.index || !paths.equal(mine.in, at.in)) return 0;
-    piece here = Items::view(lone_.items);
-    std::size_t some = lone_.count;
-    if (body_) {
-        const auto gap = body_->find(mine, compare_near);
-        std::tie(here, some) = body_->run_behind(gap);
-    } else {
-        const auto skipped = static_cast<std::size_t>(mine.index - lone_.index);
-        const auto units = Items::units(here, skipped);
-        here = Items::part(here, units, here.size() - units);
-        some -= skipped;
+template <class Stays>
+void sequence_store<Items>::keep(const Stays& stays) noexcept {
+    std::size_t kept = 0;
+    for_blocks(
+        [&](const dot& name, std::uint64_t dots) { kept += dot_block::count(dots & stays(name)); });
+    // A body that came as a whole is still shared, so taking it apart would allocate.
+    if (kept == 0) return void(*this = {});
+    for (dot name; dot_count() != kept; ++name.counter) {
+        name = body_ ? body_->by_dot().all().lower_bound(name)->first : lone_.block;
+        dot_block{name, alive_in(name) & ~stays(name)}.for_each_dot(
+            [this](const dot& d) { drop(d); });
     }
-    some = (std::min)(some, n);
-    const auto units = Items::units(here, some);
-    return units <= rest.size() &&
-                   Items::equal(Items::part(here, 0, units), Items::part(rest, 0, units))
-               ? some
-               : 0;
-}
-
-/// Of two contents of one dot the greater stays.
-template <class Items>
-bool sequence_store<Items>::reconcile(const dot& d, const element_view& theirs, report* found) {
-    const auto mine = at(d);
-    const auto order = compare_views(mine->below, theirs);
-    if (order != 0 && found != nullptr) found->double_spent.push_back(d);
-    if (order >= 0) return false;
-    replace(d, {nullptr, theirs});
-    return true;
 }
 
 } // namespace joinery::crdt::detail

@@ -171,9 +171,7 @@ std::size_t deepest_nesting(const S& s) {
     std::size_t deepest = 0;
     detail::for_each_innermost(s, 0, [&]<class L>(const L& value, entry_id) {
         if constexpr (holds_sequences<L>)
-            causal_access::live(value).for_each([&](const dot&, const auto& v) {
-                deepest = std::max<std::size_t>(deepest, detail::leaf_of(v).place.in->depth);
-            });
+            deepest = std::max<std::size_t>(deepest, causal_access::live(value).deepest_place());
     });
     return deepest;
 }

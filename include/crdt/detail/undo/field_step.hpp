@@ -127,9 +127,8 @@ public:
                 undo, restored);
         undo.fresh.sort();
 
-        causal_context claimed;
-        live.for_each_in(dots_.minted.difference(undo.kept),
-                         [&](const dot& d, const auto&) { claimed.add(d); });
+        causal_context claimed =
+            store_shortcuts::live_dots(live, dots_.minted.difference(undo.kept));
         // Else a replica that lacks the step, or has refused it, would show old and new dots.
         claimed.merge(undo.fresh.replaced());
         claimed.merge(undo.pinned);

@@ -89,7 +89,7 @@ void for_dots_under(const Store& store, const Id& id, const F& f) {
         if constexpr (has_key<decltype(id.below)>) for_dots_under(store, id.below, f);
     } else if constexpr (is_tree_store<Store>) {
         for_dots_under(tree_access::dots(store), id, f);
-    } else if constexpr (is_dot_map<Store>) {
+    } else if constexpr (is_map_store<Store>) {
         if (const auto* const below = store.below(*id.key)) for_dots_under(*below, id.below, f);
     } else if constexpr (!views_sequence<view>) {
         store.for_leaf(view{id.key, {}}, f);

@@ -97,7 +97,7 @@ template <class Store>
 void restore(const restore_scope<Store>& scope, reversal& undo, Store& into) {
     if constexpr (is_tree_store<Store>) {
         tree_restorer(scope.live, scope.step, undo, into).restore(scope.cancelled);
-    } else if constexpr (requires { typename Store::items; }) {
+    } else if constexpr (is_sequence<Store>) {
         if (scope.cancelled.dot_count() == 0) return;
         scope.live.with_body([&](const auto& body) {
             sequence_restorer<typename Store::items>(body, scope.anchors, undo.fresh, into)

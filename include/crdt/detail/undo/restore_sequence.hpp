@@ -29,6 +29,7 @@ template <class Items>
 class sequence_restorer {
     using store = sequence_store<Items>;
     using piece = typename Items::piece;
+    using run = element_run<Items>;
 
 public:
     sequence_restorer(const sequence_body<Items>& live, const anchor_index& anchors, heirs& fresh,
@@ -63,16 +64,6 @@ public:
 private:
     /// Searching another step's text once costs less than listing the runs of so many elements.
     static constexpr std::size_t elements_per_search = 16;
-
-    struct run {
-        sequence_place first;
-        piece items;
-        std::size_t count = 0;
-
-        sequence_place place(std::size_t i) const {
-            return {first.in, first.index + static_cast<std::int64_t>(i)};
-        }
-    };
 
     static bool lies_in_restored(const bunch_node* bunch) {
         while (bunch != nullptr && !is_restored(bunch)) bunch = bunch->above;

@@ -11,12 +11,6 @@
 
 namespace joinery::crdt::detail {
 
-template <class K, class Inner>
-std::pair<K, Inner> parts_of_map(const dot_map<K, Inner>&);
-/// The store below each key of a dot_map.
-template <class Store>
-using store_below = typename decltype(parts_of_map(std::declval<const Store&>()))::second_type;
-
 /// Calls f(view) with what a user sees of a live dot. That is its view, except for the top of a
 /// ring in an ordered tree: an undo returns that to the top, and not into the ring.
 template <class Store, class F>
@@ -27,7 +21,7 @@ void with_shown_view(const Store& live, const dot& d, const typename Store::view
         if (node == nullptr || node->ring != node || node->place.source != d) return f(v);
         const auto shown = node->place->at_top();
         f(view{v.key, {&shown}});
-    } else if constexpr (is_dot_map<Store>) {
+    } else if constexpr (is_map_store<Store>) {
         with_shown_view(*live.below(*v.key), d, v.below,
                         [&](const auto& below) { f(view{v.key, below}); });
     } else {
@@ -60,14 +54,14 @@ private:
 template <class Store>
 class store_journal final : public copying_journal<Store, journal<Store>> {};
 
-template <class Store, class Parts = decltype(parts_of_map(std::declval<const Store&>()))>
-using map_journal_of = map_journal<Store, typename Parts::first_type, typename Parts::second_type>;
+template <class Store>
+using map_journal_of = map_journal<Store, key_of_map<Store>, store_below<Store>>;
 
 /// That of a map also has a journal for the value that was updated last.
-template <is_dot_map Store>
+template <is_map_store Store>
 class store_journal<Store> final : public copying_journal<Store, map_journal_of<Store>> {
     using base = copying_journal<Store, map_journal_of<Store>>;
-    using key_type = typename decltype(parts_of_map(std::declval<const Store&>()))::first_type;
+    using key_type = key_of_map<Store>;
 
 public:
     journal<store_below<Store>>& below(const key_type& key) override {

@@ -1,0 +1,64 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../text.hpp"
+
+#include <cstdint>
+#include <utility>
+#include <vector>
+
+namespace joinery::crdt::detail {
+
+/// What it takes to replace some letters of a text by a part of another state of that text.
+///
+/// Cost       O(log n) for each block and run of those letters and of the part.
+class text_replacement {
+public:
+    /// `replaced` are the dots that `part` stands for; null for all. Both texts must outlive this.
+    text_replacement(const text_content& text, const text_content& part,
+                     const causal_context* replaced)
+        : text_(text), part_(part) {
+        dot_blocks shared;
+        part.for_blocks([&](const dot& name, std::uint64_t dots) {
+            const std::uint64_t held = dots & text.alive_in(name);
+            shared.add(name, held);
+            arriving_.add(name, dots & ~held);
+        });
+        const auto note_leaving = [&](const dot& name, std::uint64_t dots) {
+            leaving_.add(name, dots & ~shared.in(name));
+        };
+        if (replaced != nullptr)
+            text.for_blocks_in(*replaced, note_leaving);
+        else if (shared.count() != text.dot_count())
+            text.for_blocks(note_leaving);
+        if (shared.empty()) return;
+        const dot_blocks differing = conflicts(text, part, shared).all();
+        leaving_.merge(differing);
+        arriving_.merge(differing);
+    }
+
+    /// What is inserted lies in the part.
+    template <text_unit Unit>
+    std::vector<splice> splices() const {
+        std::vector<splice> all;
+        for (auto& each : sequence_changes<characters>(text_, leaving_, part_, arriving_)) {
+            count_in<Unit>(text_, each);
+            all.push_back({each.offset, each.erased, each.inserted});
+        }
+        return all;
+    }
+    /// Changes the text that this was constructed with. If memory runs out, a part is done, and a
+    /// new text_replacement does the rest.
+    void apply_to(text_content& text) && {
+        if (!leaving_.empty()) text.remove(text.prepare_removal(std::move(leaving_)));
+        if (!arriving_.empty()) text.add(part_, arriving_);
+    }
+
+private:
+    const text_content& text_;
+    const text_content& part_;
+    dot_blocks leaving_;
+    dot_blocks arriving_;
+};
+
+} // namespace joinery::crdt::detail
