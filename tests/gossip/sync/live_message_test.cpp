@@ -157,6 +157,21 @@ private:
     crdt::stamp_t stamp_ = 0;
 };
 
+TEST_CASE("a keystroke takes the shortcut, unless the paths of its block may make that too large") {
+    const auto shortcuts_at_depth = [](std::size_t depth) {
+        desk writer{};
+        for (std::size_t n = 0; n < depth; ++n) writer.draft.insert({1}, n, "()");
+        server quick({.max_entry = 8192}, true);
+        quick.merge_trusted(writer);
+        desk delta{};
+        delta.draft = writer.draft.insert({1}, depth, "x");
+        CHECK(quick.receive(delta, [](server&) {}).outcome == detail::sync_outcome::ok);
+        return quick.shortcuts();
+    };
+    CHECK(shortcuts_at_depth(2) == 1);
+    CHECK(shortcuts_at_depth(20) == 0);
+}
+
 TEST_CASE("a short delta is admitted as if each of its entries were measured (rule Y12)") {
     std::size_t shortcuts = 0;
     std::size_t refusals = 0;

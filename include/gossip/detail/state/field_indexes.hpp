@@ -80,6 +80,8 @@ public:
         if (phase_ == phase::resuming || (phase_ == phase::current && is_new))
             locator_.add(id, trail_);
     }
+    /// To be called by such an f: see key_trail.
+    std::size_t entry_bytes() const { return trail_.entry_bytes; }
     /// To be called by such an f; a zero version is no entry. While suspended, changes are applied
     /// in batches: those of one entry replace each other, and cache misses overlap.
     void set(merkle::keyed_index& index, crdt::entry_id id, const wire::digest& version) {

@@ -44,6 +44,7 @@ struct merge_forecast {
         merkle::keyed_index* index;
         crdt::entry_id id;
         wire::digest old, now;
+        std::size_t most_bytes; ///< of the merged entry; see key_trail::entry_bytes
     };
     containers::column<change> changes = {};
     std::uint64_t revision = 0; ///< of the state when it was made
@@ -337,7 +338,7 @@ private:
     void list_changes(const State& delta, containers::column<change>& into, bool locates) const {
         const auto note = [&](merkle::keyed_index& index, std::uint32_t, crdt::entry_id id,
                               const wire::digest& old, const wire::digest& now) {
-            into.push_back({&index, id, old, now});
+            into.push_back({&index, id, old, now, indexes_.entry_bytes()});
             if (locates) indexes_.locate(id, old.zero());
         };
         crdt::changes(state_, delta, indexes_.visitor(note), path_);

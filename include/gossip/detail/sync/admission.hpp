@@ -18,14 +18,15 @@ namespace joinery::gossip::detail {
 ///
 /// State      the bytes of the context when it was last measured, plus what peers have sent since.
 /// Cost       it copies, encodes and decodes the entries that a write changes, unless they are new
-///            or a short delta replaces them whole. The context is measured only for the first
-///            write, and when it may have reached its limit.
+///            or a short delta replaces them whole or types into them. The context is measured only
+///            for the first write, and when it may have reached its limit.
 class sync_admission {
 public:
     /// Throws sync_refusal unless a delta that came in so many bytes may be merged. It may leave a
     /// forecast of that merge in the delta.
     void check(const sync_port& port, sync_part& delta, std::size_t bytes) {
-        if (!is_far_below_limits(port.options(), bytes) || !port.is_replacing(delta))
+        if (!is_far_below_limits(port.options(), bytes) ||
+            !port.keeps_entries_small(delta, small_entry(port.options()) - bytes))
             check_merged_entries(port, delta, bytes);
         if (delta.may_have_dots()) check_context(port, delta, bytes);
     }
@@ -41,7 +42,7 @@ public:
         if (delta.nesting() > options.max_nesting) return sync_outcome::key_too_long;
         try {
             check_dots(delta, sync_direction::upload);
-            if (!is_small_entry(options, bytes)) check_entries(port, delta, delta.ids());
+            if (bytes > small_entry(options)) check_entries(port, delta, delta.ids());
             return sync_outcome::ok;
         } catch (const sync_refusal& refusal) {
             return refusal.outcome;
@@ -66,13 +67,13 @@ private:
     /// Whether no key, range of dots or entry of a delta of so many bytes can be too large.
     static bool is_far_below_limits(const sync_options& options, std::size_t bytes) {
         // Cut out on its own, an entry can take more than it did in the delta.
-        return bytes <= sync_sizes::max_piece / 2 && is_small_entry(options, 64 * bytes);
+        return bytes <= sync_sizes::max_piece / 2 && 64 * bytes <= small_entry(options);
     }
-    /// Whether an entry of so many bytes is sure to decode within the limits.
-    static bool is_small_entry(const sync_options& options, std::size_t bytes) {
+    /// An entry of so many bytes is sure to decode within the limits.
+    static std::size_t small_entry(const sync_options& options) {
         const wire::limits& limits = options.limits;
-        return bytes <= (std::min)({options.max_entry, limits.max_bytes, limits.max_items}) &&
-               bytes <= limits.max_memory / 1024;
+        return (std::min)({options.max_entry, limits.max_bytes, limits.max_items,
+                           limits.max_memory / 1024});
     }
 
     static void check_merged_entries(const sync_port& port, const sync_part& delta,

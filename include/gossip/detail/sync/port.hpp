@@ -105,10 +105,10 @@ public:
     virtual part news_in(const sync_part& delta) const = 0;
     /// The same in place.
     virtual void keep_news(sync_part& delta) const = 0;
-    /// Whether a merge would change each entry of the delta into just what the delta has of it, and
-    /// the delta keeps to max_nesting. If so, the delta keeps a forecast of that merge.
-    /// Quadratic in the number of its entries.
-    virtual bool is_replacing(sync_part& delta) const = 0;
+    /// Whether a merge would change each entry of the delta into just what the delta has of it, or
+    /// into one that is known to have at most `small_entry` bytes; and the delta keeps to
+    /// max_nesting. If so, the delta keeps a forecast of that merge. Quadratic in its entries.
+    virtual bool keeps_entries_small(sync_part& delta, std::size_t small_entry) const = 0;
     virtual void merge(part delta) = 0;
 
     /// Whether the document has an entry with that id.

@@ -61,7 +61,8 @@ public:
     }
     void for_each_entry(function_ref<void(const entry&)> f) const override {
         std::uint32_t nesting = 0;
-        crdt::for_each_entry(value_, key_measurer{f, {.nesting = &nesting}}, path_);
+        crdt::for_each_entry(
+            value_, key_measurer{f, {.nesting = &nesting, .needs_versions = false}}, path_);
     }
     crdt::detail::tree_edits tree_edits() const override {
         return crdt::detail::tree_edits_of(value_, path_);

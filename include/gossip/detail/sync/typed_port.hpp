@@ -22,16 +22,18 @@
 
 namespace joinery::gossip::detail {
 
-/// A visitor of entries that tells whether a merge is going to give each of them just that version.
+/// A visitor of entries that tells whether a merge is going to give each of them just that version,
+/// or to leave it small.
 struct forecast_check {
     const merge_forecast& foreseen;
+    std::size_t small_entry; ///< bytes
     crdt::detail::key_trail keys;
     bool has_all = true;
 
     crdt::detail::key_trail* trail() { return &keys; }
     void operator()(crdt::entry_id id, const wire::digest& version) {
         const auto gives_it = [&](const merge_forecast::change& each) {
-            return each.id == id && each.now == version;
+            return each.id == id && (each.now == version || each.most_bytes <= small_entry);
         };
         has_all =
             has_all && std::any_of(foreseen.changes.begin(), foreseen.changes.end(), gives_it);
@@ -125,10 +127,10 @@ public:
         if (dots.is_bottom()) return bottom();
         return wrap(detail::cancellations_among(local.state(), typed::value_of(dots)));
     }
-    bool is_replacing(sync_part& delta) const override {
+    bool keeps_entries_small(sync_part& delta, std::size_t small_entry) const override {
         merge_forecast foreseen = local.foresee(typed::value_of(delta));
         std::uint32_t nesting = 0;
-        forecast_check check{foreseen, {.nesting = &nesting}};
+        forecast_check check{foreseen, small_entry, {.nesting = &nesting}};
         crdt::for_each_entry(typed::value_of(delta), check, local.path());
         if (!check.has_all || nesting > options_.max_nesting) return false;
         static_cast<typed&>(delta).foreseen = std::move(foreseen);
