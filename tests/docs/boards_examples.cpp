@@ -5,13 +5,13 @@
 #include <string>
 
 #include <crdt/affected_keys.hpp>
-#include <crdt/for_each_splice.hpp>
 #include <crdt/ordered_tree.hpp>
 #include <crdt/row_map.hpp>
 #include <crdt/text.hpp>
 #include <crdt/undo_history.hpp>
 #include <doctest/doctest.h>
 #include <gossip/document.hpp>
+#include <gossip/text_at.hpp>
 
 namespace boards_examples {
 

@@ -94,7 +94,7 @@ void check_type(Write write) {
             else
                 delta =
                     write(copies[who], crdt::replica_id{who + 1}, now / 30 + below(chance, 5), now);
-            if (who == 0) watches.begin_change().commit(delta);
+            if (who == 0) watches.begin_change().commit({delta, copies[0], {}});
             if (now == 30)
                 seen.handle = gossip::detail::polled_watch<Field, std::identity>::start(
                     watches, copies[0], {}, std::ref(seen),
@@ -187,7 +187,7 @@ TEST_CASE("a watch reports a write to a part of a value that its == ignores") {
         watches, all, {}, [&](const auto& change) { log += change.after->name; }, {});
     crdt::stamp_t stamp = 0;
     for (const char* name : {"a", "b", "b"})
-        watches.begin_change().commit(all.put({1}, ++stamp, 1, {7, name}));
+        watches.begin_change().commit({all.put({1}, ++stamp, 1, {7, name}), all, {}});
     watches.poll(all);
     CHECK(log == "ab");
 }

@@ -9,7 +9,7 @@ BUGS: dict[str, list[Edit]] = {
     "merge_unseen": [(STATE, "if (made.grew) watched.commit(", "if (!BUG) @")],
     "context_unseen": instead(STATE, "!watches.empty()", "false"),
     "undone_resyncs": [(STATE, "stale_ = !fresh; watched", "stale_ = !fresh; if (!BUG) watched")],
-    "gap_unseen": before("backlog", "if (delta == nullptr) has_gap_", "if (!delta) return;"),
+    "gap_unseen": before("backlog", "if (change == nullptr) has_gap_", "if (!change) return;"),
     "unbounded": instead("backlog", "deltas_.size() > room_", "false"),
     "silent_resync": instead("mirror", "on_resync_()", "void()"),
     "resync_keeps_removed": [

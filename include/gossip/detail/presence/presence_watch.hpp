@@ -62,7 +62,7 @@ public:
         return std::make_shared<mirror<field>>(std::move(f), options);
     }
     bool has_news() const { return !queue_->empty(); }
-    void record(const State*) noexcept override {}
+    void record(const state_change<State>*) noexcept override {}
     bool move_to(mirror<field>& to, const State&) {
         if (!has_news()) return false;
         to.load(queue_->take());

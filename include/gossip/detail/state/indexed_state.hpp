@@ -113,7 +113,7 @@ public:
         received.begin();
         auto watched = watches.begin_change();
         const merged made = join(delta, found, may_move ? spent : nullptr, foreseen);
-        if (made.grew) watched.commit(detail::visible_part(delta));
+        if (made.grew) watched.commit(change_by(delta, change_origin::remote));
         watched.dismiss();
         received.end(made.grew, delta, bytes);
         end_change(made.grew, std::move(news));
@@ -126,7 +126,7 @@ public:
         auto news = begin_change(delta, state_);
         auto watched = watches.begin_change();
         const bool grew = join(delta, found, nullptr, nullptr).grew;
-        if (grew) watched.commit(detail::visible_part(delta));
+        if (grew) watched.commit(change_by(delta, change_origin::local));
         watched.dismiss();
         end_change(grew, std::move(news));
         return grew;
@@ -146,7 +146,7 @@ public:
         if (grew) context_.reset();
         // Joined whole, a context would remove the entries that are live here.
         const State learned = grew && needs_delta ? crdt::difference(context, known) : State{};
-        watched.commit(detail::visible_part(learned));
+        watched.commit(change_by(learned, change_origin::remote));
         received.end(grew, learned);
         end_change(grew, std::move(news));
         return grew;
@@ -216,7 +216,7 @@ public:
                 throw;
             }
         }
-        if (!made.completed) watched.commit(detail::visible_part(made.delta));
+        if (!made.completed) watched.commit(change_by(made.delta, change_origin::local));
         // A delta that passes the check may still not know all that the function dropped.
         const bool told = !check || explains(made.delta);
         stale_ = !fresh || made.completed || !told || !follow_own(made.delta);
@@ -335,6 +335,9 @@ private:
                                             const wire::digest&)>;
     using change = merge_forecast::change;
 
+    state_change<visible> change_by(const State& delta, change_origin origin) const {
+        return {detail::visible_part(delta), detail::visible_part(state_), origin};
+    }
     void list_changes(const State& delta, containers::column<change>& into, bool locates) const {
         const auto note = [&](merkle::keyed_index& index, std::uint32_t, crdt::entry_id id,
                               const wire::digest& old, const wire::digest& now) {

@@ -39,12 +39,12 @@ public:
     }
     bool has_news() const { return has_gap_ || deltas_.size() != 0; }
 
-    void record(const State* delta) noexcept override {
-        if (delta == nullptr) has_gap_ = true;
+    void record(const state_change<State>* change) noexcept override {
+        if (change == nullptr) has_gap_ = true;
         if (has_gap_) return;
         try {
-            if (crdt::equal(field_of(*delta), bottom_)) return;
-            wire::put(deltas_, field_of(*delta));
+            if (crdt::equal(field_of(change->delta), bottom_)) return;
+            wire::put(deltas_, field_of(change->delta));
             if (deltas_.size() > room_) drop();
         } catch (...) { // out of memory
             drop();

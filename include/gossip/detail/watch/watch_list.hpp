@@ -5,10 +5,21 @@
 #include "../presence/presence_fields.hpp"
 
 #include <cstddef>
+#include <cstdint>
 #include <memory>
 #include <utility>
 
 namespace joinery::gossip::detail {
+
+enum class change_origin : std::uint8_t { local, remote };
+
+/// A change that a state has just undergone.
+template <class State>
+struct state_change {
+    const State& delta;
+    const State& after;
+    change_origin origin;
+};
 
 /// A watch, as the state sees it.
 template <class State>
@@ -16,7 +27,7 @@ class watcher {
 public:
     virtual ~watcher() = default;
     /// Null if no delta describes the change.
-    virtual void record(const State* delta) noexcept = 0;
+    virtual void record(const state_change<State>* change) noexcept = 0;
     /// True if a callback may have run.
     virtual bool poll(const State& now) = 0;
     virtual bool has_ended() const = 0;
@@ -39,7 +50,7 @@ public:
             if (of_ != nullptr) of_->record(nullptr);
         }
 
-        void commit(const State& delta) { std::exchange(of_, nullptr)->record(&delta); }
+        void commit(const state_change<State>& done) { std::exchange(of_, nullptr)->record(&done); }
         void dismiss() { of_ = nullptr; }
 
     private:
@@ -81,9 +92,9 @@ public:
     }
 
 private:
-    void record(const State* delta) noexcept {
-        presence.record(delta);
-        for (const auto& each : all_) each->record(delta);
+    void record(const state_change<State>* done) noexcept {
+        presence.record(done != nullptr ? &done->delta : nullptr);
+        for (const auto& each : all_) each->record(done);
     }
     void remove_ended() {
         all_.erase_if([](const auto& each) { return each->has_ended(); });

@@ -1,0 +1,87 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../../containers/column.hpp"
+#include "../../../crdt/detail/shared/text_replacement.hpp"
+#include "../../text_change.hpp"
+#include "mirror.hpp"
+
+#include <cstddef>
+#include <functional>
+#include <optional>
+#include <utility>
+#include <vector>
+
+namespace joinery::gossip::detail {
+
+/// Stands for the field in a watch of one text.
+template <class Unit>
+struct watched_text;
+
+/// What one change of the state has done to a text.
+struct text_edit {
+    /// The dots that the change may have touched; none if `part` is the whole text.
+    std::optional<crdt::causal_context> dots;
+    crdt::text_content part; ///< the letters of these dots after the change
+    bool is_local = false;
+    bool is_resync = false;
+};
+
+/// Turns the edits of a text into calls of a watch's callback.
+///
+/// State      the text as the callback last saw it; the edits to replay.
+/// Invariant  after an exception, step() resumes without losing or repeating a call.
+template <class Unit>
+class mirror<watched_text<Unit>> {
+public:
+    using callback = std::function<void(const text_change&)>;
+
+    mirror(crdt::text_content now, callback f, const watch_options& options)
+        : callback_(std::move(f)), on_resync_(options.on_resync) {
+        if (options.initial)
+            edits_.push_back({.dots = {}, .part = std::move(now)});
+        else
+            text_ = std::move(now);
+    }
+
+    bool is_broken() const { return false; }
+    /// Takes the edits, and leaves none. Precondition: step() has returned false.
+    void load(containers::column<text_edit>& edits) noexcept { std::swap(edits_, edits); }
+
+    /// Makes at most one call. False if there was nothing left to do.
+    bool step() {
+        if (next_ == edits_.size()) {
+            edits_.clear();
+            if (edits_.capacity() > max_spare) edits_ = {};
+            next_ = 0;
+            return false;
+        }
+        if (std::exchange(edits_[next_].is_resync, false) && on_resync_)
+            on_resync_();
+        else
+            replay(edits_[next_]);
+        return true;
+    }
+
+private:
+    static constexpr std::size_t max_spare = 16;
+
+    void replay(const text_edit& edit) {
+        crdt::detail::text_replacement change(text_, edit.part, edit.dots ? &*edit.dots : nullptr);
+        // After a failure the text may be half changed, and the splices are already known.
+        if (!splices_) splices_ = change.template splices<Unit>();
+        std::move(change).apply_to(text_);
+        const std::vector<crdt::splice> splices = *std::exchange(splices_, std::nullopt);
+        ++next_;
+        if (!splices.empty()) callback_({splices, edit.is_local});
+    }
+
+    callback callback_;
+    std::function<void()> on_resync_;
+    crdt::text_content text_;
+    containers::column<text_edit> edits_;
+    std::size_t next_ = 0;
+    std::optional<std::vector<crdt::splice>> splices_; ///< of the next edit
+};
+
+} // namespace joinery::gossip::detail
