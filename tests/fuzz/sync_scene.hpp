@@ -31,7 +31,8 @@ struct sync_scene {
         sync_devices::editor editor{dice, 40};
         const auto edit = [&](sync_devices::app& state, auto self) { return editor(state, self); };
         if (number > 2) {
-            for (int i = 0; i < 400; ++i) (number == 3 ? server : client).update({1}, edit);
+            editor.keys = 1000;
+            for (int i = 0; i < 700; ++i) (number == 3 ? server : client).update({1}, edit);
             return;
         }
         for (int i = 0; i < 30; ++i) client.merge(server.update({1}, edit));

@@ -52,7 +52,7 @@ std::string transcript() {
 
     server = document({}, options);
     client = document({}, options);
-    for (int i = 0; i < 45; ++i) put(client, phone, std::to_string(i), std::string(100, 'x'));
+    for (int i = 0; i < 70; ++i) put(client, phone, std::to_string(i), std::string(60, 'x'));
     diverge(client, server, 0, 1);
     server = document({}, options);
     record("a first upload", client);

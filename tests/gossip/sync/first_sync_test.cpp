@@ -201,12 +201,12 @@ TEST_CASE("a large entry is a piece of its own, and one above max_entry is left 
     for (const bool is_upload : {false, true}) {
         document full({}, tight());
         document empty({}, tight());
-        fill(full, 50);
+        fill(full, 70);
         put(full, {11}, "large", std::string(19'000, 'x'));
         put(full, {11}, "too large", std::string(21'000, 'x'));
         const result all = is_upload ? sync_with(full, empty) : sync_with(empty, full);
         CHECK(all.status == sync_status::too_large);
-        CHECK(empty.state().notes.size() == 51);
+        CHECK(empty.state().notes.size() == 71);
         CHECK_FALSE(empty.state().notes.contains("too large"));
     }
 }

@@ -41,16 +41,16 @@ public:
                const sync_sizes& sizes, piece_uploads allowed)
         : sizes_(sizes) {
         if (sizes.piece_bytes() < min_piece_bytes) return;
-        shortfall here;
-        shortfall there;
+        bool lacks_much = false;
+        bool server_lacks_much = false;
         for_each_common(port, remote, [&](const section_port& section, std::uint64_t entries) {
-            here.add(section.entries(), entries);
-            there.add(entries, section.entries());
+            lacks_much = lacks_much || is_far_below(section.entries(), entries);
+            server_lacks_much = server_lacks_much || is_far_below(entries, section.entries());
         });
         for_each_common(port, remote, [&](const section_port& section, std::uint64_t entries) {
-            if (here.is_large() && entries > section.entries())
+            if (lacks_much && entries > section.entries())
                 plan_download(port, section, server_dots);
-            if (there.is_large() && entries < section.entries() && may_upload(section, allowed))
+            if (server_lacks_much && entries < section.entries() && may_upload(section, allowed))
                 plan_upload(section, entries, server_dots);
         });
     }
@@ -96,19 +96,11 @@ private:
     /// A smaller max_entry would make many small messages.
     static constexpr std::size_t min_piece_bytes = 4096;
 
-    /// How many entries one side lacks at least.
-    struct shortfall {
-        static constexpr std::uint64_t worth_a_round_trip = 64;
-
-        std::uint64_t most_lacking = 0; ///< in any one section
-        bool has_any = false;
-
-        void add(std::uint64_t held, std::uint64_t offered) {
-            if (offered > held) most_lacking = (std::max)(most_lacking, offered - held);
-            has_any = has_any || held != 0;
-        }
-        bool is_large() const { return !has_any || most_lacking >= worth_a_round_trip; }
-    };
+    /// Whether pieces are worth their round trip, by the entries that two sides have in a section.
+    static bool is_far_below(std::uint64_t held, std::uint64_t offered) {
+        constexpr std::uint64_t min_lacking = 64;
+        return offered > held && offered - held >= min_lacking;
+    }
 
     /// Calls f(section, the server's entries in it).
     static void
