@@ -7,7 +7,7 @@
   <artifactId>bench-flink</artifactId>
   <version>0</version>
   <properties>
-    <flink.version>2.2.0</flink.version>
+    <flink.version>2.3.0</flink.version>
     <maven.compiler.release>25</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
   </properties>

@@ -57,7 +57,8 @@ private:
         replicas::require(std::filesystem::exists(jars) && std::filesystem::exists(classes),
                           "Pekko is missing: scripts/setup --bench needs a JDK and Maven for it");
         const std::string path = classes + ':' + jars + "/*";
-        return {"java", "-Xmx1g", "-Xmn256m", "-XX:+UseSerialGC", "-cp", path, "Node"};
+        const std::string for_agrona = "--add-opens=java.base/jdk.internal.misc=ALL-UNNAMED";
+        return {"java", "-Xmx1g", "-Xmn256m", "-XX:+UseSerialGC", for_agrona, "-cp", path, "Node"};
     }
     std::uint64_t ask(std::size_t node, const std::string& line) {
         nodes_[node].send(line + '\n');

@@ -11,7 +11,7 @@
     <dependency>
       <groupId>org.apache.pekko</groupId>
       <artifactId>pekko-distributed-data_2.13</artifactId>
-      <version>1.2.1</version>
+      <version>2.1.0</version>
     </dependency>
   </dependencies>
   <build>
