@@ -14,7 +14,8 @@ endif()
 find_package(benchmark REQUIRED)
 find_package(Threads REQUIRED)
 
-foreach(subject crdt text wire merkle gossip replica churn hostile stream worker live coordination)
+foreach(subject crdt text apps wire merkle gossip replica churn hostile stream worker live
+    coordination)
   if(NOT EXISTS "${CMAKE_CURRENT_SOURCE_DIR}/${subject}.cpp")
     continue()
   endif()
@@ -34,6 +35,17 @@ target_compile_options(joinery_bench_driver PRIVATE -O3)
 target_compile_definitions(joinery_bench_driver PRIVATE NDEBUG)
 foreach(subject crdt text merkle)
   add_dependencies(joinery_bench_${subject} joinery_bench_driver)
+endforeach()
+
+# The workloads of apps are also built with -O2, as most programs are.
+file(GLOB app_sources CONFIGURE_DEPENDS drivers/apps/*.cpp)
+foreach(option -O2 -O3)
+  set(program joinery_bench_apps${option})
+  add_executable(${program} EXCLUDE_FROM_ALL drivers/joinery/main.cpp ${app_sources})
+  target_link_libraries(${program} PRIVATE joinery::joinery joinery_dev)
+  target_compile_options(${program} PRIVATE ${option}) # the last such option counts
+  target_compile_definitions(${program} PRIVATE NDEBUG)
+  add_dependencies(joinery_bench_apps ${program})
 endforeach()
 
 # release_headers(<variable> <version> <commit>): empty unless the checkout has its history.

@@ -30,10 +30,9 @@ inline std::filesystem::path own_folder() {
     return std::filesystem::read_symlink("/proc/self/exe").parent_path();
 }
 
-inline side ours(words arguments) {
+inline side ours(words arguments, const std::string& program = "joinery_bench_driver") {
     const char* chosen = std::getenv("JOINERY_BENCH_DRIVER");
-    arguments.insert(arguments.begin(),
-                     chosen != nullptr ? chosen : own_folder() / "joinery_bench_driver");
+    arguments.insert(arguments.begin(), chosen != nullptr ? chosen : own_folder() / program);
     return {"Joinery", arguments};
 }
 
@@ -63,6 +62,7 @@ inline std::string line_of(const words& command) {
 
 inline figures run_in(replicas::processes& started, const words& command) {
     started.start(command);
+    started[0].remove_timeout(); // under Callgrind, a slow workload takes minutes
     std::istringstream line;
     try {
         line.str(started[0].line());
@@ -89,7 +89,12 @@ struct counted_run {
 inline counted_run run_under_callgrind(const side& which) {
     replicas::processes started;
     const std::string file = started.folder() / "counts";
-    words command{"valgrind",
+    // Callgrind counts `rep movsb` and `rep stosb` once for each byte, so glibc must not use them.
+    words command{"env",
+                  "GLIBC_TUNABLES=glibc.cpu.x86_rep_movsb_threshold=1000000000:"
+                  "glibc.cpu.x86_rep_stosb_threshold=1000000000",
+                  "LD_BIND_NOW=1", // or a function's first call would count its linking
+                  "valgrind",
                   "--quiet",
                   "--tool=callgrind",
                   "--collect-atstart=no",

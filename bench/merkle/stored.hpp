@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "memory_backend.hpp"
 #include "sync.hpp"
 
 #include <gossip/stored_document.hpp>
@@ -9,7 +10,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
-#include <span>
 #include <stdexcept>
 #include <string>
 #include <vector>
@@ -23,32 +23,6 @@ using two_party::notebook;
 using bytes = std::vector<std::byte>;
 using plain_document = gossip::document<notebook>;
 using stored_document = gossip::stored_document<notebook>;
-
-/// One record in memory, so that the disk's speed is in no figure.
-struct place {
-    bytes record;
-    std::size_t writes = 0;
-    std::size_t replaces = 0;
-};
-struct memory_backend {
-    place* at;
-
-    std::vector<storage::stored_record> read_all() const {
-        std::vector<storage::stored_record> all;
-        if (!at->record.empty()) all.push_back({"document", at->record});
-        return all;
-    }
-    std::vector<storage::store_result> perform(std::span<const storage::store_request> all) const {
-        const storage::store_request& write = all.front();
-        if (write.what == storage::store_request::kind::replace) {
-            at->record.clear();
-            ++at->replaces;
-        }
-        at->record.insert(at->record.end(), write.bytes.begin(), write.bytes.end());
-        ++at->writes;
-        return {{write.id, 0, {}}};
-    }
-};
 
 inline stored_document open(place& at) {
     static std::uint64_t starts = 0;
@@ -209,7 +183,7 @@ inline void add_time_rows(rows& table, int entries) {
     struct row_of_cycle {
         std::string name;
         const char* unit;
-        double cycle::*value;
+        double cycle::* value;
         aim to; ///< a bar of 0: none
     };
     const std::string prefix = named("stored ", entries) + ", ";

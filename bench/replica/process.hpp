@@ -80,6 +80,11 @@ public:
     ~line_socket() { ::close(socket_); }
 
     int handle() const { return socket_; }
+    /// From now on, line() waits for as long as the other side lives.
+    void remove_timeout() const {
+        const timeval none{};
+        ::setsockopt(socket_, SOL_SOCKET, SO_RCVTIMEO, &none, sizeof none);
+    }
     void send(const std::string& text) const {
         const auto sent = ::send(socket_, text.data(), text.size(), MSG_NOSIGNAL);
         require(sent == std::ssize(text), "a process has ended");

@@ -6,6 +6,7 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -22,6 +23,13 @@ inline std::uint64_t mix(std::uint64_t number) {
     x = (x ^ (x >> 30U)) * 0xbf58476d1ce4e5b9U;
     x = (x ^ (x >> 27U)) * 0x94d049bb133111ebU;
     return x ^ (x >> 31U);
+}
+
+/// Appends the number's last digits.
+inline std::string with_hex(std::string text, std::uint64_t number, int digits = 16) {
+    for (int shift = 4 * (digits - 1); shift >= 0; shift -= 4)
+        text += "0123456789abcdef"[(number >> shift) & 15U];
+    return text;
 }
 
 /// It has 53 bits, which is what yrs allows.

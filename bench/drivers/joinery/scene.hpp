@@ -68,12 +68,6 @@ private:
     static constexpr const char* short_prefix = "user:";
     static constexpr const char* long_prefix = "tenants/acme-corporation/regions/eu-central/users/";
 
-    static std::string with_hex(std::string text, std::uint64_t number) {
-        for (int shift = 60; shift >= 0; shift -= 4)
-            text += "0123456789abcdef"[(number >> shift) & 15U];
-        return text;
-    }
-
     const char* prefix_;
     bool is_set_;
     bool adds_keys_;

@@ -3,15 +3,15 @@
 use std::collections::BTreeMap;
 
 #[derive(Default)]
-pub struct Figures(BTreeMap<&'static str, Vec<f64>>);
+pub struct Figures(BTreeMap<String, Vec<f64>>);
 
 impl Figures {
-    pub fn add(&mut self, name: &'static str, value: f64) {
-        self.0.entry(name).or_default().push(value);
+    pub fn add(&mut self, name: &str, value: f64) {
+        self.0.entry(name.into()).or_default().push(value);
     }
 
     /// Keeps as many bits as a double holds exactly.
-    pub fn add_digest(&mut self, name: &'static str, digest: u64) {
+    pub fn add_digest(&mut self, name: &str, digest: u64) {
         self.add(name, (digest >> 16) as f64);
     }
 

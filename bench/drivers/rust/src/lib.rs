@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-//! The work that each peer does. The folder `joinery` beside this crate has the same in C++.
+//! The work that each peer does. The folders beside this crate have the same in C++.
 pub mod collection;
 pub mod data;
+pub mod editor;
 pub mod encoding;
 pub mod figures;
 pub mod meters;

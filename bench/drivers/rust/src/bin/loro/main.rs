@@ -2,6 +2,7 @@
 //! The crate loro.
 mod collection;
 mod document;
+mod paste;
 mod text;
 mod tree;
 mod undo;
@@ -13,6 +14,7 @@ fn main() {
     let arguments = workloads::arguments();
     match arguments[0].as_str() {
         "text" => workloads::text::run::<text::Text>(&arguments),
+        "paste" => paste::run(&arguments),
         "moves" => tree::time_moves(&arguments),
         "tree-sizes" => tree::measure_sizes(),
         "undo" => undo::run(&arguments),

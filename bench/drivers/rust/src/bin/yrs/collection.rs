@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-//! The crate yrs. A set is a map to `true`, and a map of sets is a map of such maps.
+//! A set is a map to `true`, and a map of sets is a map of such maps.
 //! The map stands in for registers too, and a counter is a map from each writer to its count.
 use std::sync::Arc;
-use workloads::collection::{run, Replica};
+use workloads::collection::Replica;
 use workloads::data::{digest, sum};
 use workloads::scene::Operation;
 use yrs::updates::decoder::Decode;
@@ -10,12 +10,12 @@ use yrs::{
     Any, Doc, Map, MapPrelim, MapRef, Out, ReadTxn, StateVector, Transact, TransactionMut, Update,
 };
 
-const SET: u8 = 0;
-const LWW_MAP: u8 = 1;
-const SETS: u8 = 2;
-const COUNTER: u8 = 3;
+pub const SET: u8 = 0;
+pub const LWW_MAP: u8 = 1;
+pub const SETS: u8 = 2;
+pub const COUNTER: u8 = 3;
 
-struct Collection<const TYPE: u8> {
+pub struct Collection<const TYPE: u8> {
     doc: Doc,
     map: MapRef,
     writer: Arc<str>,
@@ -102,16 +102,5 @@ impl<const TYPE: u8> Replica for Collection<TYPE> {
                 _ => digest(key, ""),
             }
         }))
-    }
-}
-
-fn main() {
-    let arguments = workloads::arguments();
-    match arguments[1].as_str() {
-        "or_set" => run::<Collection<SET>>(&arguments),
-        "lww_map" | "registers" => run::<Collection<LWW_MAP>>(&arguments),
-        "sets" => run::<Collection<SETS>>(&arguments),
-        "g_counter" => run::<Collection<COUNTER>>(&arguments),
-        other => panic!("yrs has no {other}"),
     }
 }
