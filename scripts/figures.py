@@ -51,6 +51,70 @@ def each(pattern: str, words: Iterable[object], *more: str) -> list[str]:
     return [one.format(word) for word in words for one in (pattern, *more)]
 
 
+def at_o2(*rows: str) -> list[str]:
+    return [row + ", -O2" for row in rows]
+
+
+def in_editors(row: str) -> Line:
+    return at_o2(*each("editor, {}: " + row, ("2 KB", "20 KB", "200 KB")))
+
+
+def paste(step: str) -> Line:
+    row = "paste of 1 MiB into a synced card: " + step
+    return at_o2(row, row + " over Loro's export and import")
+
+
+def first_syncs(row: str) -> list[str]:
+    return at_o2(*each("first {}: " + row, ("download", "upload")))
+
+
+def records(how: str) -> Line:
+    return at_o2(*each("a record: g_map of {}, " + how, ("g_counter", "hyperloglog", "quantiles")))
+
+
+def sketch(elements: str) -> Line:
+    return at_o2(*each(f"hyperloglog of {elements}: {{}}", ("encode", "decode", "merge")))
+
+
+def short_values(kind: str) -> Line:
+    calls = ("insert", "apply", "erase", "decode", "difference of nearly equal maps")
+    return at_o2(*each(f"or_map of short {kind}: {{}}", calls))
+
+
+def by_ids(row: str) -> Line:
+    return at_o2(*each("{} ids: " + row, ("3", "1,000")))
+
+
+APPS: Tables = {
+    "the update": in_editors("a keystroke"),
+    "with a watch of the text": in_editors("a keystroke with a watch of the text"),
+    "with a watch of the rows": in_editors("a keystroke with a watch of rows")[:2],
+    "a server's answer": in_editors("an answer"),
+    "its answer in steady": in_editors("a later answer"),
+    "yrs applies": in_editors("a later answer of yrs"),
+    "writing it": paste("write"),
+    "uploading it": paste("upload"),
+    "downloading it": paste("download"),
+    "Loro writes": at_o2("paste of 1 MiB: Loro's write"),
+    "Loro exports": at_o2("paste of 1 MiB: Loro's export and import"),
+    "instructions for each of": first_syncs("an entry"),
+    "CPU time for 100,000": first_syncs("CPU time of 100,000 entries"),
+    "CPU time for a million": first_syncs("CPU time of a million"),
+    "round trips for": fixed(0, *first_syncs("round trips of 100,000 entries")),
+    "bytes, relative to": fixed(1, *first_syncs("bytes over the state's")),
+    "`update_in_place`": records("in place"),
+    "`update`, which": records("with a delta"),
+    "the flat hash map": at_o2("a record: a flat hash map of counts"),
+    **{f"{count} elements": sketch(count) for count in ("300", "3,000", "30,000")},
+    **{f"an `or_map` of {kind}": short_values(kind) for kind in ("texts", "registers")},
+    "an `lww_map` of strings": at_o2("lww_map: to_json", "lww_map: from_json"),
+    "RapidJSON with": at_o2(*each("RapidJSON with std::map: {}", ("writing", "reading"))),
+    "a sync of 5 changes": by_ids("a sync of 5 changes on each side"),
+    "an update and a fingerprint": by_ids("an update and a fingerprint"),
+    "opening a `stored_document`": at_o2("opening: just compacted", "opening: never synced"),
+}
+
+
 def session(differences: int) -> Line:
     return [*fixed(0, f"d{differences} bytes"), *fixed(1, f"d{differences} round trips")]
 
@@ -78,11 +142,6 @@ def sync(entries: int, scene: str) -> Line:
     return [*fixed(0, row + "round trips", row + "bytes"), row + "CPU"]
 
 
-def first_sync(entries: int, direction: str) -> Line:
-    row = f"sync of {entries}, {direction}: "
-    return [*fixed(0, row + "round trips"), *fixed(1, row + "bytes over the state's"), row + "CPU"]
-
-
 def stored_sync(scene: str) -> Line:
     row = "stored 10000, " + scene
     return fixed(0, *each(row + ": {}", ("round trips", "bytes"), row + ", plain: {}"))
@@ -98,17 +157,12 @@ SYNC: Tables = {
         for size, entries in (("100,000", 100_000), ("a million", 1_000_000))
         for scene in ("equal", "5 changes", "500 changes")
     },
-    "downloading 100,000": first_sync(100_000, "download"),
-    "downloading a million": first_sync(1_000_000, "download"),
-    "uploading 100,000": first_sync(100_000, "upload"),
-    "uploading a million": first_sync(1_000_000, "upload"),
     "5 notes overwritten on the device": stored_sync("5 own changes"),
     "the same after 5,500 replica ids": stored_sync("5 after 5500 ids"),
     "5 notes overwritten on each side": stored_sync("5 on each side"),
     "an update, compactions included": stored_cost("an update over a plain one"),
     "opening after a compaction": stored_cost("opening over a plain one"),
     "opening just before": stored_cost("opening with the longest log"),
-    "the same if it never syncs": stored_cost("opening with a full outbox"),
     "the pause for a compaction": stored_cost("the update that compacts"),
 }
 
@@ -553,7 +607,8 @@ README: Tables = {
 }
 
 PAGES = {
-    "docs/performance.md": MERKLE | SYNC | GOSSIP | CRDTS | MOVES_AND_UNDO | COMPILING,
+    "docs/performance.md": APPS | MERKLE | SYNC | GOSSIP | CRDTS | MOVES_AND_UNDO,
+    "docs/compile-times.md": COMPILING,
     "docs/checkpointer/performance.md": CHECKPOINTER | KEYED_STATE | CONSUMER,
     "docs/extras/performance.md": JOBS | REPLICAS | SHARDS | OTHER_EXTRAS,
     "README.md": README,

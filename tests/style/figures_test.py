@@ -15,7 +15,7 @@ README = "README.md"
 CHECKPOINTER = "docs/checkpointer/performance.md"
 EXTRAS = "docs/extras/performance.md"
 PICTURE = "docs/pictures/performance.svg"
-PAGES = (README, "docs/performance.md", CHECKPOINTER, EXTRAS, PICTURE)
+PAGES = (README, "docs/performance.md", "docs/compile-times.md", CHECKPOINTER, EXTRAS, PICTURE)
 
 
 def literals():
