@@ -139,7 +139,7 @@ private:
     /// Only an exchange brings the cancellations that go with a new dot of a held entry (Y2).
     static sync_part::pointer without_overwrites(sync_part::pointer news,
                                                  const crdt::id_set& held) {
-        if (held.size() == 0) return news;
+        if (held.empty()) return news;
         std::vector<crdt::entry_id> ids = news->overwritable_ids();
         std::erase_if(ids, [&](crdt::entry_id id) { return !held.contains(id); });
         return ids.empty() ? std::move(news) : news->without(*news->entries(ids));
