@@ -153,7 +153,10 @@ public:
     void write(wire::writer& w) const {
         w.varint(elements_.size());
         if constexpr (wire::detail::column_type<T>) {
-            wire::put_column(w, std::vector<T>(elements_.begin(), elements_.end()));
+            std::vector<T> column(elements_.begin(), elements_.end());
+            if constexpr (!std::same_as<order, std::less<T>>)
+                std::sort(column.begin(), column.end(), order{});
+            wire::put_column(w, column);
         } else {
             wire::detail::in_wire_order<T>(elements_, std::identity{},
                                            [&](const T& value) { wire::put(w, value); });
