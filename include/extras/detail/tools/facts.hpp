@@ -154,7 +154,8 @@ private:
         if constexpr (requires { slots.entries(); }) {
             for (const auto& [id, slot] : slots.entries())
                 found.push_back(
-                    {path, "write " + std::to_string(slot.version) + " " + in_terms(slot.sketch),
+                    {path,
+                     "write " + std::to_string(slot.version()) + " " + in_terms(slot.sketch()),
                      id});
         } else {
             for (const auto& slot : slots.all()) {
