@@ -85,7 +85,45 @@ void check_copies(Engine& at) {
     CHECK(reports(at, event_kind::incomplete_delta) == 0);
 }
 
+/// Calls check() after each of several updates whose delta lacks an update in place.
+void update_without_deltas(auto& at, auto check) {
+    const auto count = [](word_counts& words, crdt::replica_id me) {
+        words.update_in_place("word", [&](crdt::g_counter& n) { n.increment(me); });
+    };
+    at.update(&shared_state::words, [&](word_counts& words, auto me) {
+        count(words, me);
+        return word_counts();
+    });
+    check();
+    at.update(&shared_state::words, [&](word_counts& words, auto me) {
+        count(words, me);
+        return words.update(me, "other", [](auto& n, auto id) { return n.increment(id); });
+    });
+    check();
+    for (const bool adds : {true, false}) {
+        at.update(&shared_state::rooms, [&](room_members& rooms, auto me) {
+            rooms.update_in_place("hall", [&](crdt::or_set<std::string>& guests) {
+                adds ? guests.add(me, "anna") : guests.remove(me, "anna");
+            });
+            return room_members();
+        });
+        check();
+    }
+    CHECK(at.state().words.find("word")->value() == 2);
+    CHECK(at.state().rooms.find("hall")->empty());
+}
+
 } // namespace
+
+TEST_CASE("an engine reports an update in place, and replicates it") {
+    network net = two_engines();
+    update_without_deltas(net.engine(0), [&] {
+        CHECK(reports(net.engine(0), event_kind::incomplete_delta) == 1);
+        net.run_for(1s);
+        CHECK(equal_bytes(net));
+        CHECK(in_sync(net));
+    });
+}
 
 TEST_CASE("an update counts if its function works on a copy") {
     network net = two_engines();
