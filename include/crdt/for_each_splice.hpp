@@ -13,7 +13,9 @@ namespace joinery::crdt {
 /// compares both whole texts; gossip::text_at gives a watch that does not.
 template <text_unit Unit, std::invocable<const splice&> F>
 void for_each_splice(const text_content& before, const text_content& after, F f) {
-    const auto all = detail::text_replacement(before, after, nullptr).splices<Unit>();
+    // NOLINTNEXTLINE(performance-unnecessary-copy-initialization): f may change `after`
+    const text_content source = after;
+    const auto all = detail::text_replacement(before, source, nullptr).splices<Unit>();
     for (const splice& each : all) f(each);
 }
 /// The same for a text in a row.

@@ -133,6 +133,21 @@ TEST_CASE("a change of a text in a map is one splice, and no change is none") {
     CHECK(seen == std::vector<std::size_t>{4, 6});
 }
 
+TEST_CASE("a callback may change the texts whose splices it gets") {
+    crdt::text before;
+    before.insert(a, 0, "middle");
+    crdt::text after = before;
+    after.insert(a, 0, "first ");
+    after.insert(a, 12, " last");
+
+    std::string buffer = before.value();
+    crdt::for_each_splice<crdt::bytes>(before, after, [&](const crdt::splice& s) {
+        after.insert(b, 0, "typed meanwhile ");
+        buffer.replace(s.offset, s.erased, s.inserted);
+    });
+    CHECK(buffer == "first middle last");
+}
+
 template <class Text>
 constexpr bool follows_without_unit = requires(Text text, void (*f)(const crdt::splice&)) {
     text.merge(text, f);
