@@ -210,4 +210,21 @@ TEST_CASE("a watch finds a text that is the state, or lies below the keys of oth
           });
 }
 
+TEST_CASE("a watch resyncs if the type around a text replaces it as a whole") {
+    crdt::text state;
+    gossip::detail::watch_list<crdt::text> watches;
+    editor shown;
+    const auto handle = start(watches, state, gossip::text_at<crdt::bytes>(), shown);
+    crdt::replica_id writer;
+    for (const char* word : {"one", "two", "three"}) {
+        state = {};
+        state.insert({++writer.value}, 0, word);
+        watches.begin_change().commit({state, state, gossip::detail::change_origin::local});
+    }
+    watches.poll(state);
+    CHECK(shown.buffer == "three");
+    CHECK(shown.origins == "lr");
+    CHECK(shown.resyncs == 1);
+}
+
 } // namespace text_watch_test

@@ -3,6 +3,7 @@
 
 #include "../../text.hpp"
 
+#include <cstddef>
 #include <cstdint>
 #include <utility>
 #include <vector>
@@ -37,6 +38,8 @@ public:
         arriving_.merge(differing);
     }
 
+    /// The number of letters that the text will have.
+    std::size_t next_size() const { return text_.size() - leaving_.count() + arriving_.count(); }
     /// What is inserted lies in the part.
     template <text_unit Unit>
     std::vector<splice> splices() const {

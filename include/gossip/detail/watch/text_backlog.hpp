@@ -65,6 +65,7 @@ public:
     }
     /// False if there is nothing new. Precondition: the mirror has nothing left to do.
     bool move_to(mirror<field>& to, const State& now) {
+        if (to.is_broken()) drop();
         if (!has_news()) return false;
         if (has_gap_) {
             const crdt::text_content& text = text_of(now);
@@ -96,7 +97,7 @@ private:
             if (!edit.part.empty() || text.size() != size_) edit.dots = *dots;
         }
         if (edit.part.empty() && text.size() == size_) return;
-        size_ = text.size();
+        size_ = edit.size = text.size();
         if (!edits_.empty())
             bytes_ += edit_bytes + edit.part.size<crdt::bytes>() +
                       (edit.dots ? edit.dots->interval_count() * interval_bytes : 0);

@@ -23,6 +23,7 @@ struct text_edit {
     /// The dots that the change may have touched; none if `part` is the whole text.
     std::optional<crdt::causal_context> dots;
     crdt::text_content part; ///< the letters of these dots after the change
+    std::size_t size = 0;    ///< of the text after the change, if there are `dots`
     bool is_local = false;
     bool is_resync = false;
 };
@@ -44,13 +45,18 @@ public:
             text_ = std::move(now);
     }
 
-    bool is_broken() const { return false; }
+    /// Whether letters outside of an edit's dots have gone, as when a user's type replaces the
+    /// text. The next edit must then be the whole text.
+    bool is_broken() const { return is_broken_; }
     /// Takes the edits, and leaves none. Precondition: step() has returned false.
-    void load(containers::column<text_edit>& edits) noexcept { std::swap(edits_, edits); }
+    void load(containers::column<text_edit>& edits) noexcept {
+        std::swap(edits_, edits);
+        is_broken_ = false;
+    }
 
     /// Makes at most one call. False if there was nothing left to do.
     bool step() {
-        if (next_ == edits_.size()) {
+        if (is_broken_ || next_ == edits_.size()) {
             edits_.clear();
             if (edits_.capacity() > max_spare) edits_ = {};
             next_ = 0;
@@ -68,6 +74,8 @@ private:
 
     void replay(const text_edit& edit) {
         crdt::detail::text_replacement change(text_, edit.part, edit.dots ? &*edit.dots : nullptr);
+        is_broken_ = edit.dots && change.next_size() != edit.size;
+        if (is_broken_) return;
         // After a failure the text may be half changed, and the splices are already known.
         if (!splices_) splices_ = change.template splices<Unit>();
         std::move(change).apply_to(text_);
@@ -82,6 +90,7 @@ private:
     containers::column<text_edit> edits_;
     std::size_t next_ = 0;
     std::optional<std::vector<crdt::splice>> splices_; ///< of the next edit
+    bool is_broken_ = false;
 };
 
 } // namespace joinery::gossip::detail
