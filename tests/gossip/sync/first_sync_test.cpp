@@ -59,6 +59,22 @@ result sync_briefly(document& client, document& server, std::size_t round_trips)
     return all;
 }
 
+struct photo {
+    static inline std::size_t copied_bytes = 0;
+    std::string pixels;
+
+    photo() = default;
+    explicit photo(std::size_t size) : pixels(size, 'x') {}
+    photo(const photo& other) : pixels(other.pixels) { copied_bytes += pixels.size(); }
+    photo(photo&&) = default;
+    photo& operator=(const photo&) = default;
+    photo& operator=(photo&&) = default;
+    ~photo() = default;
+
+    auto operator<=>(const photo&) const = default;
+    void serialize(auto& archive) { archive(pixels); }
+};
+
 } // namespace
 
 TEST_CASE("a first sync moves about the state's bytes, and cancels last (rule Y18)") {
@@ -209,6 +225,54 @@ TEST_CASE("a large entry is a piece of its own, and one above max_entry is left 
         CHECK(empty.state().notes.size() == 71);
         CHECK_FALSE(empty.state().notes.contains("too large"));
     }
+}
+
+TEST_CASE("small entries fill their pieces although large ones follow") {
+    for (const bool is_upload : {false, true}) {
+        document full({}, tight());
+        document empty({}, tight());
+        for (int i = 0; i < 60; ++i) put(full, laptop, std::to_string(i), "");
+        for (int i = 0; i < 10; ++i) put(full, laptop, key_of(i), std::string(19'000, 'x'));
+        const result all = is_upload ? sync_with(full, empty) : sync_with(empty, full);
+        CHECK(empty.state() == full.state());
+        CHECK(all.round_trips <= 18);
+    }
+}
+
+TEST_CASE("a piece of small entries copies few of the large ones that follow") {
+    using album = crdt::or_map<int, crdt::mv_register<photo>>;
+    album all;
+    for (int i = 0; i < 300; ++i)
+        all.update(laptop, i, [&](auto& value, auto id) {
+            return value.assign(id, photo(i < 100 ? 0 : 100'000));
+        });
+    gossip::document<album> server(std::move(all));
+    gossip::document<album> client({}, {.max_message = 8192});
+    gossip::sync_session session(client, 7);
+    photo::copied_bytes = 0;
+    for (int i = 0; i < 2; ++i) session.receive(server.answer(*session.request()));
+    CHECK(client.state().size() >= 75);
+    CHECK(photo::copied_bytes < 1'000'000);
+}
+
+TEST_CASE("a server whose pieces do not advance is compared") {
+    document client({}, {.max_message = 8192, .max_replies = 100});
+    document server;
+    fill(server, 100);
+    detail::sync_blob cursor;
+    SUBCASE("without a cursor") {}
+    SUBCASE("with the same cursor") { cursor.bytes.resize(1); }
+    const result all = sync_through(client, [&](const bytes& request) {
+        auto reply = decoded<detail::sync_reply>(server.answer(request));
+        if (step_of(request) == detail::sync_step::pieces) {
+            reply.outcome = detail::sync_outcome::ok;
+            reply.step = detail::sync_step::pieces;
+            reply.pieces = {0, {}, cursor};
+        }
+        return encode_sync_message(reply);
+    });
+    CHECK(all.status == sync_status::done);
+    CHECK(client.state() == server.state());
 }
 
 TEST_CASE("pieces pass over any number of cancelled dots") {

@@ -267,6 +267,14 @@ TEST_CASE_FIXTURE(scene, "a large update stays unsent if a later one hid it from
     }
 }
 
+TEST_CASE_FIXTURE(scene, "a large update fills its messages although max_entry is small") {
+    phone = open(place, {.max_message = 8192, .max_entry = 300});
+    put(phone, "note", std::string(100, 'x'), 100);
+    const result all = sync();
+    CHECK(server.state() == phone.state());
+    CHECK(all.round_trips < 20);
+}
+
 /// So many notes, by another writer.
 app imported_notes(int count) {
     app all{};

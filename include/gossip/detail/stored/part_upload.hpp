@@ -16,6 +16,7 @@ class part_upload {
 public:
     /// Nothing if the delta takes anything away, changes a tree, or has a part above a message.
     static std::optional<part_upload> of(const sync_part& delta, const sync_sizes& sizes) {
+        if (!sizes.allows_pieces()) return std::nullopt;
         if (delta.removes() || !delta.tree_edits().empty() || !delta.tombstone_ids().empty())
             return std::nullopt;
         part_upload upload;

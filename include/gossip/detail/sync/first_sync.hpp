@@ -40,7 +40,7 @@ public:
     first_sync(const sync_port& port, sections remote, const sync_part& server_dots,
                const sync_sizes& sizes, piece_uploads allowed)
         : sizes_(sizes) {
-        if (sizes.piece_bytes() < min_piece_bytes) return;
+        if (!sizes.allows_pieces()) return;
         bool lacks_much = false;
         bool server_lacks_much = false;
         for_each_common(port, remote, [&](const section_port& section, std::uint64_t entries) {
@@ -93,9 +93,6 @@ public:
     }
 
 private:
-    /// A smaller max_entry would make many small messages.
-    static constexpr std::size_t min_piece_bytes = 4096;
-
     /// Whether pieces are worth their round trip, by the entries that two sides have in a section.
     static bool is_far_below(std::uint64_t held, std::uint64_t offered) {
         constexpr std::uint64_t min_lacking = 64;

@@ -51,6 +51,8 @@ struct sync_sizes {
     std::size_t piece_bytes() const {
         return wire::as_size((std::min)(max_message / 2, max_entry));
     }
+    /// A smaller max_entry would make many small messages.
+    bool allows_pieces() const { return piece_bytes() >= 4096; }
     std::size_t dot_bytes() const { return share(8); }
     std::size_t frame_bytes() const { return std::min<std::size_t>(share(32), 4096); }
     std::size_t max_reply_frames() const { return max_frames + 2 * share(1) / frame_bytes(); }

@@ -9,6 +9,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <numeric>
 #include <span>
 #include <utility>
 
@@ -67,6 +68,8 @@ private:
     static constexpr std::size_t section_overhead = 64;
     static constexpr std::size_t first_probe = 4;
     static constexpr std::size_t max_growth = 16; ///< from one probe to the next
+    /// Ample, since a weight counts a key once for each dot below it.
+    static constexpr std::size_t max_overweight = 64;
     static constexpr std::uint64_t max_span = std::uint64_t{1} << 40U;
 
     struct piece {
@@ -104,6 +107,7 @@ private:
     /// An entry that exceeds the room has a message to itself, if it keeps to max_entry.
     piece fill(const sync_sizes& sizes, std::size_t used) {
         const std::size_t room = sizes.piece_bytes() - used;
+        max_weight_ = max_overweight * sizes.piece_bytes();
         piece next = fitting(room);
         if (next.bytes <= room || (used == 0 && next.bytes <= sizes.max_entry)) return next;
         section_.clear_in(into_);
@@ -114,21 +118,26 @@ private:
     /// Only a copy tells the size of entries, so it probes with more and more of them. It returns
     /// the copy that it has left in the part, which exceeds the room only as a single entry.
     piece fitting(std::size_t room) {
-        bool has_overshot = false;
+        std::size_t fits = 0;           // the most entries that have kept to the room
+        std::size_t exceeds = SIZE_MAX; // the fewest that have not
+        const auto is_near_limit = [&](std::size_t count) {
+            return count + count / 4 + 1 >= (std::min)(exceeds, room);
+        };
         for (std::size_t count = first_probe;;) {
             piece probe = section_.context() == nullptr ? copy_keys(count) : copy_dots(count);
             probe.bytes += section_overhead;
-            const auto estimate = std::uint64_t{count} * (room / 8 * 7) / probe.bytes;
-            if (probe.bytes > room) {
-                if (count == 1) return probe;
-                has_overshot = true;
-                count = std::clamp<std::size_t>(wire::as_size(estimate), 1, count / 2);
-            } else if (probe.is_last || has_overshot || probe.bytes > room / 2 || count >= room) {
-                return probe;
-            } else {
-                count =
-                    wire::as_size(std::min<std::uint64_t>({estimate, max_growth * count, room}));
-            }
+            const bool is_full = probe.is_last || probe.bytes > room / 2 || is_near_limit(count);
+            if (probe.bytes > room ? count == 1 : is_full) return probe;
+            (probe.bytes > room ? exceeds : fits) = count;
+
+            const std::uint64_t scaled = std::uint64_t{count} * (room / 8 * 7) / probe.bytes;
+            const std::size_t estimate = wire::as_size(std::min<std::uint64_t>(scaled, room));
+            if (fits == 0)
+                count = std::clamp<std::size_t>(estimate, 1, count / 2);
+            else if (exceeds == SIZE_MAX)
+                count = (std::min)(estimate, max_growth * count);
+            else // the entries differ in size, so the estimate means nothing
+                count = is_near_limit(fits) ? fits : std::midpoint(fits, exceeds);
         }
     }
 
@@ -137,6 +146,7 @@ private:
         const std::size_t bytes = section_.copy_next(at, count, into_);
         return {bytes, {wire::encode_nested(at)}, at.done()};
     }
+    /// Makes no copy of several entries that are far too large, and gives only their size.
     piece copy_dots(std::size_t count) {
         // Most of the dots may be cancelled, and those cost nothing.
         while (live_.size() <= count && !wanted_.empty()) {
@@ -149,6 +159,8 @@ private:
             if (found.size() <= span_ / 2) span_ = 4 * (std::min)(span_, max_span);
         }
         const crdt::causal_context chosen = first_of(live_, count);
+        if (const std::size_t weight = section_.weigh(chosen); count > 1 && weight > max_weight_)
+            return {weight};
         const crdt::causal_context rest = live_.difference(chosen);
         const std::size_t bytes = section_.copy_dots(chosen, into_);
         if (rest.empty()) return {bytes, {}, true};
@@ -173,6 +185,7 @@ private:
     crdt::causal_context live_;   ///< the first of the dots that are asked for and live
     crdt::causal_context wanted_; ///< those after them, live or not
     std::uint64_t span_ = 0;      ///< how many of those are looked at next
+    std::size_t max_weight_ = 0;  ///< of the dots that are copied together
 };
 
 } // namespace joinery::gossip::detail

@@ -50,8 +50,10 @@ public:
         }
         return all;
     }
-    /// Precondition: so many were among places().
+    /// Gives up if nothing has moved. Precondition: so many were among places().
     void advance(std::size_t finished, sync_blob cursor) {
+        if (finished == 0 && (cursor.empty() || cursor.bytes == sections_[0].place.cursor.bytes))
+            return clear();
         if (!cursor.empty() && finished < sections_.size())
             sections_[finished].place.cursor = std::move(cursor);
         for (std::size_t i = finished; i-- > 0;) {

@@ -35,6 +35,9 @@ public:
     /// The same in another value of the document's type.
     virtual const crdt::causal_context* context_in(const sync_part& part) const = 0;
     virtual crdt::causal_context live_among(const crdt::causal_context& dots) const = 0;
+    /// Roughly the bytes of the keys and values under these dots, without a copy. It is 0 for
+    /// characters, which are all small.
+    virtual std::size_t weigh(const crdt::causal_context& dots) const = 0;
     /// Nothing unless it has keys in their order.
     virtual std::optional<cursor> at_last_key() const = 0;
 

@@ -7,6 +7,7 @@
 #include "section_port.hpp"
 #include "typed_part.hpp"
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -14,6 +15,17 @@
 #include <utility>
 
 namespace joinery::gossip::detail {
+
+/// Whether it is a text, or an or_map that leads to texts.
+template <class S>
+consteval bool holds_characters() {
+    if constexpr (crdt::detail::holds_sequences<S>) {
+        using element = std::remove_cvref_t<crdt::detail::leaf_view_of<S>>;
+        return std::is_same_v<decltype(element::value), char32_t>;
+    } else {
+        return false;
+    }
+}
 
 /// The section of the type S to which these fields of structs lead.
 template <class State, class S, class... Field>
@@ -46,6 +58,13 @@ public:
         } else {
             return {};
         }
+    }
+    std::size_t weigh([[maybe_unused]] const crdt::causal_context& dots) const override {
+        std::uint64_t bytes = 0;
+        if constexpr (has_context && !detail::holds_characters<S>())
+            crdt::detail::causal_access::live(value_).for_each_in(
+                dots, [&](const crdt::dot&, const auto& v) { bytes += S::store::view_bytes(v); });
+        return wire::as_size(std::min<std::uint64_t>(bytes, SIZE_MAX / 2));
     }
     std::optional<cursor> at_last_key() const override {
         if constexpr (!has_context && crdt::detail::has_pieces<S>)
