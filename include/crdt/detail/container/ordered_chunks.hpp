@@ -153,6 +153,10 @@ public:
     /// find() and lower_bound() without the cost of an iterator.
     const value_type* entry_of(const K& key) const { return search::find(*this, key).entry; }
     spot seek(key_view<K> key) { return search::find(*this, key); }
+    /// The same for a key that is often behind all others.
+    spot seek_from_end(const K& key) {
+        return !empty() && back().first < key ? spot{nullptr, behind_all()} : seek(key);
+    }
     /// The entry of a map that has never had more than one, such as the usual delta; else null.
     value_type* lone() { return lone_ ? &**lone_ : nullptr; }
     const value_type* lone() const { return lone_ ? &**lone_ : nullptr; }

@@ -72,7 +72,7 @@ public:
     /// False, and nothing is added, if one of the dots is here already. If memory runs out, nothing
     /// has changed.
     bool add(const dot_block& block, Place in) {
-        const auto at = blocks_.seek(block.name);
+        const auto at = blocks_.seek_from_end(block.name);
         shares& all =
             (at.entry != nullptr ? *at.entry : blocks_.insert(at, {block.name, {}})).second;
         if ((united(all) & block.dots) != 0) return false;

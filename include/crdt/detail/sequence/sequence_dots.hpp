@@ -193,7 +193,7 @@ private:
             return last_.at->second.add(offset_of(from), offset_of({from.replica, last}), place.in,
                                         place.index < 0);
         last_.at = nullptr; // others may move
-        const auto at = blocks_.seek(key);
+        const auto at = blocks_.seek_from_end(key);
         auto& entry = at.entry != nullptr ? *at.entry : blocks_.insert(at, {key, {}});
         try {
             entry.second.add(offset_of(from), offset_of({from.replica, last}), place.in,

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../../containers/column.hpp"
 #include "../causal/dot_store.hpp"
 #include "../causal/keyed_stores.hpp"
 #include "../container/copy_charges.hpp"
@@ -13,8 +14,6 @@
 #include <functional>
 #include <optional>
 #include <utility>
-
-#include <boost/container/small_vector.hpp>
 
 namespace joinery::crdt::detail {
 
@@ -160,7 +159,7 @@ public:
 
     struct removal {
         dot_blocks dots;
-        boost::container::small_vector<std::pair<place, typename S::removal>, 1> below;
+        containers::column<std::pair<place, typename S::removal>> below;
     };
     removal prepare_removal(dot_blocks dots) {
         removal prepared{std::move(dots), {}};

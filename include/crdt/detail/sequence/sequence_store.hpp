@@ -3,6 +3,7 @@
 
 #include "../../../containers/copy_on_write.hpp"
 #include "../causal/dot_store.hpp"
+#include "../container/small_column.hpp"
 #include "dot_blocks.hpp"
 #include "sequence_body.hpp"
 #include "sequence_element.hpp"
@@ -16,8 +17,6 @@
 #include <cstdint>
 #include <optional>
 #include <utility>
-
-#include <boost/container/small_vector.hpp>
 
 namespace joinery::crdt::detail {
 
@@ -37,7 +36,7 @@ public:
     using view = keyed_view<dot, element_view>;
     using columns = no_columns<view>;
     using run = element_run<Items>;
-    using runs = boost::container::small_vector<run, 2>;
+    using runs = small_column<run, 2>;
 
     std::size_t dot_count() const { return body_ ? body_->size() : lone_.count; }
     bool holds(const dot& d) const { return static_cast<bool>(place_of(d)); }
