@@ -10,6 +10,7 @@
 #include <crdt/struct.hpp>
 #include <extras/shared_replica.hpp>
 #include <gossip/presence.hpp>
+#include <gossip/text_at.hpp>
 #include <storage/file_backend.hpp>
 
 #include <algorithm>
@@ -51,7 +52,8 @@ struct service {
     BOOST_HANA_DEFINE_STRUCT(service, (crdt::g_counter, hits),
                              (crdt::lww_register<std::uint64_t>, latest),
                              (crdt::lww_map<int, int>, counts),
-                             (crdt::lww_register<std::string>, motto), (uploads, files));
+                             (crdt::lww_register<std::string>, motto), (uploads, files),
+                             (crdt::text, draft));
     bool operator==(const service&) const = default;
 };
 using shared_replica = extras::shared_replica<service>;
@@ -449,7 +451,7 @@ TEST_CASE_FIXTURE(machine, "under the lock, stamps and reads work and what would
         shared.update(change([&](service& s, crdt::replica_id me) {
             CHECK(shared.read(hits_in) == 0);
             CHECK_THROWS_AS(hit(shared), std::logic_error);
-            return service{{}, s.latest.assign(me, shared.next_stamp(), value), {}, {}, {}};
+            return service{{}, s.latest.assign(me, shared.next_stamp(), value), {}, {}, {}, {}};
         }));
     };
     for (std::uint64_t value = 9; value > 0; --value) assign(value);
@@ -536,6 +538,43 @@ TEST_CASE_FIXTURE(machine, "watches that begin and end among writers miss and re
     });
     CHECK(eventually([&] { return remote == 200; }));
     CHECK(wrong == 0);
+}
+
+TEST_CASE_FIXTURE(machine,
+                  "watches of a text follow threads that type into it, here and at a peer") {
+    struct editor {
+        std::string buffer;
+        std::atomic<std::size_t> local_letters = 0;
+        std::atomic<std::size_t> letters = 0;
+
+        void operator()(const gossip::text_change& edit) {
+            for (const crdt::splice& s : edit.splices)
+                buffer.replace(s.offset, s.erased, s.inserted);
+            if (edit.is_local) local_letters += buffer.size() - letters;
+            letters = buffer.size();
+        }
+    };
+    shared_replica anna(settings("anna", 2));
+    shared_replica bert(beside(anna, "bert"));
+    REQUIRE(anna.wait_until_caught_up(ample));
+    const auto draft = gossip::text_at<crdt::bytes>(&service::draft);
+    editor at_anna, at_bert;
+    const std::array watches{anna.watch(draft, std::ref(at_anna)),
+                             bert.watch(draft, std::ref(at_bert))};
+    const change type = [](service& all, crdt::replica_id me) {
+        service delta;
+        delta.draft =
+            all.draft.insert(me, all.draft.size() / 2, std::to_string(all.draft.size() % 10));
+        return delta;
+    };
+    in_threads(4, [&] {
+        for (int n = 0; n < 50; ++n) anna.update(type);
+    });
+    REQUIRE(eventually([&] { return at_anna.letters == 200 && at_bert.letters == 200; }));
+    CHECK(at_anna.buffer == anna.read([](const service& s) { return s.draft.value(); }));
+    CHECK(at_bert.buffer == at_anna.buffer);
+    CHECK(at_anna.local_letters == 200);
+    CHECK(at_bert.local_letters == 0);
 }
 
 TEST_CASE_FIXTURE(machine, "threads put and read presence, and a watch hears the owner leave") {
