@@ -157,4 +157,21 @@ TEST_CASE("splices have no default unit, which would cut a string inside a chara
     CHECK_FALSE(follows_without_unit<crdt::text>);
 }
 
+TEST_CASE("a long paste is one splice, also in place of a selection") {
+    crdt::text mine;
+    mine.insert(a, 0, "one two three");
+    crdt::text theirs = mine;
+    const std::string pasted(10'000, 'p');
+    theirs.erase(b, 4, 3);
+    theirs.insert(b, 4, pasted);
+    int calls = 0;
+    const auto check = [&](const crdt::splice& s) {
+        ++calls;
+        CHECK((s.offset == 4 && s.erased == 3 && s.inserted == pasted));
+    };
+    crdt::for_each_splice<crdt::bytes>(mine, theirs, check);
+    mine.merge<crdt::bytes>(theirs, check);
+    CHECK(calls == 2);
+}
+
 } // namespace splices_test

@@ -10,77 +10,63 @@
 namespace joinery::crdt::detail {
 
 /// What it will do to a sequence if some of its elements leave, and some of another one arrive. The
-/// changes go from the end to the start, so that each offset holds once those before are done.
+/// changes go from the end to the start, so that each offset holds once those before are done. At
+/// least one element stays between two of them.
 template <class Items>
 class sequence_changes {
     using store = sequence_store<Items>;
-    using piece = typename Items::piece;
 
 public:
     struct splice {
         std::size_t offset = 0;
         std::size_t erased = 0;
-        piece inserted = {}; ///< in the other sequence
+        typename Items::column inserted = {};
     };
 
     sequence_changes(const store& live, const dot_blocks& leaving, const store& other,
                      const dot_blocks& arriving) {
-        std::vector<splice> erased, inserted;
         live.with_body([&](const auto& body) {
-            for (const auto& run : live.runs_of(leaving)) {
-                const auto at = body.find(run.first, compare_near);
-                erased.push_back({body.in_order().elements_before(at), run.count});
-            }
+            const auto offset_of = [&](const auto& gap) {
+                return body.in_order().elements_before(gap);
+            };
+            small_column<erasure, 2> erased;
+            for (const auto& run : live.runs_of(leaving))
+                erased.push_back({offset_of(body.find(run.first, compare_near)), run.count});
+
+            const erasure* next = erased.begin();
+            const auto erase_up_to = [&](std::size_t offset) {
+                for (; next != erased.end() && next->offset <= offset; ++next)
+                    splice_at(next->offset).erased += next->count;
+            };
             for (auto run : other.runs_of(arriving))
                 while (run.count != 0) {
-                    const auto at = body.find(run.first, compare_places);
-                    const auto some = body.fitting(run.first, run.count, at, compare_places);
-                    inserted.push_back(
-                        {body.in_order().elements_before(at), 0, run.part(0, some).items});
+                    const auto gap = body.find(run.first, compare_places);
+                    const std::size_t offset = offset_of(gap);
+                    const auto some = body.fitting(run.first, run.count, gap, compare_places);
+                    erase_up_to(offset);
+                    auto& inserted = splice_at(offset).inserted;
+                    Items::insert(inserted, inserted.size(), run.part(0, some).items);
                     run = run.behind(some);
                 }
+            erase_up_to(live.dot_count());
         });
-        gather(erased, inserted);
+        std::reverse(all_.begin(), all_.end());
     }
 
     auto begin() { return all_.begin(); }
     auto end() { return all_.end(); }
 
 private:
-    /// Both ascend; those of one offset go in the order: erased, then inserted from the last one.
-    void gather(std::vector<splice>& erased, std::vector<splice>& inserted) {
-        while (!erased.empty() || !inserted.empty()) {
-            const std::size_t insertion = inserted.empty() ? 0 : inserted.back().offset;
-            const std::size_t end =
-                erased.empty() ? 0 : erased.back().offset + erased.back().erased;
-            if (end <= insertion) {
-                insert(inserted.back());
-                inserted.pop_back();
-                continue;
-            }
-            const std::size_t from = (std::max)(erased.back().offset, insertion);
-            erase(from, end - from);
-            erased.back().erased -= end - from;
-            if (erased.back().erased == 0) erased.pop_back();
-        }
-    }
-    /// The last splice, if it has only erased so far and begins at an offset; else null.
-    splice* erasure_at(std::size_t offset) {
-        const bool is_there =
-            !all_.empty() && all_.back().inserted.empty() && all_.back().offset == offset;
-        return is_there ? &all_.back() : nullptr;
-    }
-    void insert(const splice& next) {
-        if (splice* const last = erasure_at(next.offset))
-            last->inserted = next.inserted;
-        else
-            all_.push_back(next);
-    }
-    void erase(std::size_t offset, std::size_t n) {
-        if (splice* const last = erasure_at(offset + n))
-            *last = {offset, n + last->erased};
-        else
-            all_.push_back({offset, n});
+    struct erasure {
+        std::size_t offset = 0;
+        std::size_t count = 0;
+    };
+
+    /// The last splice if it reaches an offset, or else a new one there.
+    splice& splice_at(std::size_t offset) {
+        if (all_.empty() || all_.back().offset + all_.back().erased < offset)
+            all_.push_back({offset});
+        return all_.back();
     }
 
     std::vector<splice> all_;

@@ -5,10 +5,28 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <span>
 #include <utility>
 #include <vector>
 
 namespace joinery::crdt::detail {
+
+/// Splices, with the letters that they insert.
+class text_splices {
+public:
+    explicit text_splices(sequence_changes<characters> changes) : changes_(std::move(changes)) {
+        for (const auto& each : changes_) all_.push_back({each.offset, each.erased, each.inserted});
+    }
+    text_splices(text_splices&&) noexcept = default;
+    text_splices& operator=(text_splices&&) noexcept = default;
+    ~text_splices() = default;
+
+    std::span<const splice> all() const { return all_; }
+
+private:
+    sequence_changes<characters> changes_;
+    std::vector<splice> all_; ///< they point into changes_, whose elements a move leaves in place
+};
 
 /// What it takes to replace some letters of a text by a part of another state of that text.
 ///
@@ -40,15 +58,11 @@ public:
 
     /// The number of letters that the text will have.
     std::size_t next_size() const { return text_.size() - leaving_.count() + arriving_.count(); }
-    /// What is inserted lies in the part.
     template <text_unit Unit>
-    std::vector<splice> splices() const {
-        std::vector<splice> all;
-        for (auto& each : sequence_changes<characters>(text_, leaving_, part_, arriving_)) {
-            count_in<Unit>(text_, each);
-            all.push_back({each.offset, each.erased, each.inserted});
-        }
-        return all;
+    text_splices splices() const {
+        sequence_changes<characters> changes(text_, leaving_, part_, arriving_);
+        for (auto& each : changes) count_in<Unit>(text_, each);
+        return text_splices(std::move(changes));
     }
     /// Changes the text that this was constructed with. If memory runs out, a part is done, and a
     /// new text_replacement does the rest.

@@ -10,7 +10,6 @@
 #include <functional>
 #include <optional>
 #include <utility>
-#include <vector>
 
 namespace joinery::gossip::detail {
 
@@ -79,9 +78,9 @@ private:
         // After a failure the text may be half changed, and the splices are already known.
         if (!splices_) splices_ = change.template splices<Unit>();
         std::move(change).apply_to(text_);
-        const std::vector<crdt::splice> splices = *std::exchange(splices_, std::nullopt);
+        const crdt::detail::text_splices splices = *std::exchange(splices_, std::nullopt);
         ++next_;
-        if (!splices.empty()) callback_({splices, edit.is_local});
+        if (!splices.all().empty()) callback_({splices.all(), edit.is_local});
     }
 
     callback callback_;
@@ -89,7 +88,7 @@ private:
     crdt::text_content text_;
     containers::column<text_edit> edits_;
     std::size_t next_ = 0;
-    std::optional<std::vector<crdt::splice>> splices_; ///< of the next edit
+    std::optional<crdt::detail::text_splices> splices_; ///< of the next edit
     bool is_broken_ = false;
 };
 
