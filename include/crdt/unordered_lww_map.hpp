@@ -157,6 +157,7 @@ public:
     }
     /// See detail::next_piece. Pieces go from the newest key to the oldest. If a map with another
     /// order has been assigned meanwhile, the position is meaningless, and the last piece is all.
+    /// After a received cursor it is nothing, so that no peer can ask for such a copy.
     unordered_lww_map next_piece(detail::piece_cursor& at) const {
         struct remaining {
             std::size_t keys;
@@ -168,7 +169,7 @@ public:
         const auto left = at.resume<remaining>();
         const std::size_t to = left ? left->keys : table_.size();
         if (left && (to > table_.size() || table_.digest_of_first(to) != left->digest))
-            return *this;
+            return at.was_received() ? unordered_lww_map() : *this;
         std::size_t from = to;
         while (from != 0 && at.room() != 0) at.take(table_[--from].bytes().size());
         if (from != 0) at.pause(remaining{from, table_.digest_of_first(from)});

@@ -39,12 +39,14 @@ public:
     }
     void read(wire::reader& r) {
         *this = {};
+        was_received_ = true;
         while (r.ok() && r.left() != 0) {
             const auto encoded = r.raw(r.length());
             places_.push_back({std::make_shared<const bytes>(encoded.begin(), encoded.end()),
                                write_received, true});
         }
     }
+    bool was_received() const { return was_received_; }
     /// At the greatest key of a sorted container; nothing for an empty one, or another type.
     template <class S>
     static std::optional<piece_cursor> at_last_key(const S& s) {
@@ -115,6 +117,7 @@ private:
     bool paused_ = false;
     bool done_ = false;
     bool seeks_last_ = false;
+    bool was_received_ = false;
 };
 
 /// Whether a value may be divided among pieces.

@@ -182,6 +182,19 @@ TEST_CASE("an unordered_lww_map overwrites in place, and frees a value that has 
     CHECK(place_after(2) == small);
 }
 
+TEST_CASE("a received cursor of another unordered_lww_map does not make it copy all its keys") {
+    map all, other;
+    for (int n = 0; n < 100; ++n) {
+        all.put({1}, 1, std::to_string(n), "v");
+        other.put({1}, 1, std::to_string(-n), "v");
+    }
+    crdt::detail::piece_cursor foreign, received;
+    crdt::detail::next_piece(other, foreign, 10);
+    REQUIRE(wire::decode_nested(wire::encode_nested(foreign), received));
+    CHECK(crdt::detail::next_piece(all, received, 10).size() <= 10);
+    CHECK(received.done());
+}
+
 TEST_CASE("the JSON of an unordered_lww_map is sorted") {
     CHECK(crdt::to_json(crdt::from_json<map>(R"({"b":"1","a":"2"})")) == R"({"a":"2","b":"1"})");
 }

@@ -9,6 +9,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <span>
 #include <utility>
 
 namespace joinery::gossip::detail {
@@ -58,7 +59,7 @@ public:
             sections_[finished].place.cursor = std::move(cursor);
         for (std::size_t i = finished; i-- > 0;) {
             sections_[i].place = {sections_[i].place.section, {}, {}};
-            if (sections_[i].more_dots.empty())
+            if (sections_[i].ranges_left().empty())
                 sections_.erase(sections_.begin() + i, sections_.begin() + i + 1);
         }
     }
@@ -68,17 +69,22 @@ private:
 
     struct pending {
         sync_place place;
-        crdt::causal_context more_dots;
+        crdt::causal_context dots;
+        std::size_t ranges_taken = 0; ///< into this place and those before it
+
+        std::span<const crdt::causal_context::interval> ranges_left() const {
+            return dots.intervals().subspan(ranges_taken);
+        }
     };
 
     static void take_dots(pending& section, std::size_t max_ranges) {
-        const auto ranges = section.more_dots.intervals();
+        const auto ranges = section.ranges_left();
         if (ranges.empty()) return;
         crdt::causal_context taken;
         for (const auto& range : ranges.first((std::min)(ranges.size(), max_ranges)))
             taken.add(range);
         section.place.dots = {wire::encode_nested(taken)};
-        section.more_dots = section.more_dots.difference(taken);
+        section.ranges_taken += taken.interval_count();
     }
 
     containers::column<pending> sections_;
