@@ -2,7 +2,7 @@
 #pragma once
 
 #include "../../../crdt/causal_context.hpp"
-#include "../../../crdt/detail/pieces.hpp"
+#include "../../../crdt/entries.hpp"
 
 #include <cstddef>
 #include <cstdint>
