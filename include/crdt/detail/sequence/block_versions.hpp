@@ -66,7 +66,7 @@ class block_bytes {
 public:
     block_bytes(const entry_keys& keys, const dot& name) : keys_(keys) {
         append(keys.unhashed());
-        end_at(put_dot(room_for(head_room), name));
+        end_at(dot_bytes::put(room_for(head_room), name));
     }
 
     /// Adds some live dots of the block from a sequence. Precondition: they follow all so far.
@@ -113,7 +113,7 @@ private:
     class head {
     public:
         head(const sequence_place& in_run, std::uint64_t counter) {
-            std::byte* const side = put_dot(bytes_.data(), {in_run.owner(), counter});
+            std::byte* const side = dot_bytes::put(bytes_.data(), {in_run.owner(), counter});
             *side = std::byte{in_run.index < 0};
             wire::detail::store_le(side + 1, path_digest(in_run.in));
             size_ = static_cast<std::size_t>(side + 9 - bytes_.data());
@@ -132,10 +132,6 @@ private:
         unsigned counter_;
     };
 
-    static std::byte* put_dot(std::byte* at, const dot& d) {
-        wire::detail::store_le(at, d.replica.value);
-        return at + 8 + wire::store_varint(at + 8, d.counter);
-    }
     std::byte* room_for(std::size_t more) {
         const std::size_t size = bytes_.size();
         bytes_.resize(size + more, boost::container::default_init);

@@ -296,8 +296,10 @@ private:
     void fill(const sequence_place& first, piece added, std::size_t n, std::size_t& done) {
         while (done != n) {
             const bool all = added.size() <= Items::room / 2;
-            const auto some = all ? n - done : (std::min)(n - done, Items::room / 8);
-            const auto units = all ? added.size() : Items::units(added, some);
+            const bool is_plain = added.size() == n - done; // each element has one unit
+            const auto some =
+                all ? n - done : (std::min)(n - done, Items::room / (is_plain ? 2 : 8));
+            const auto units = all ? added.size() : (is_plain ? some : Items::units(added, some));
             leaves_.insert(hint_, {first.in, first.index + static_cast<std::int64_t>(done)},
                            Items::part(added, 0, units), static_cast<std::uint32_t>(some));
             added = Items::part(added, units, added.size() - units);
