@@ -316,7 +316,15 @@ struct split_fn {
                 (*this)(Field::get(s), room, [&]<class Part>(Part&& part) {
                     S lifted{};
                     Field::get(lifted) = std::forward<Part>(part);
+// g++ 16 takes the empty std::optional in a map of the moved struct for one with a value.
+#ifndef __clang__
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wmaybe-uninitialized"
+#endif
                     f(std::move(lifted));
+#ifndef __clang__
+#pragma GCC diagnostic pop
+#endif
                 });
             });
         } else if constexpr (requires { s.split(max_bytes, f); }) {

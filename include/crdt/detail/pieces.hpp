@@ -42,8 +42,9 @@ public:
         was_received_ = true;
         while (r.ok() && r.left() != 0) {
             const auto encoded = r.raw(r.length());
-            places_.push_back({std::make_shared<const bytes>(encoded.begin(), encoded.end()),
-                               write_received, true});
+            places_.push_back(
+                {std::make_shared<const encoded_place>(encoded.begin(), encoded.end()),
+                 write_received, true});
         }
     }
     bool was_received() const { return was_received_; }
@@ -68,7 +69,7 @@ public:
         places_.pop_back();
         if (!last.is_encoded) return std::static_pointer_cast<const Place>(last.value);
         auto decoded = std::make_shared<Place>();
-        const auto& encoded = *static_cast<const bytes*>(last.value.get());
+        const auto& encoded = *static_cast<const encoded_place*>(last.value.get());
         return wire::decode_nested(encoded, *decoded, {.max_memory = 0}) ? decoded : nullptr;
     }
     /// The value that the last piece ended in is gone.
@@ -101,7 +102,7 @@ private:
     template <class S>
     friend S next_piece(const S& s, piece_cursor& at, std::size_t entries);
 
-    using bytes = std::vector<std::byte>;
+    using encoded_place = std::vector<std::byte>;
     struct place {
         std::shared_ptr<const void> value; ///< a container's own type, or bytes that were read
         void (*write)(wire::writer&, const void* value);
@@ -109,7 +110,7 @@ private:
     };
 
     static void write_received(wire::writer& w, const void* value) {
-        w.raw(*static_cast<const bytes*>(value));
+        w.raw(*static_cast<const encoded_place*>(value));
     }
 
     containers::column<place> places_;

@@ -296,8 +296,8 @@ private:
     }
     runs all_runs() const {
         runs all;
-        for_runs([&](const sequence_place& first, piece items, std::size_t n) {
-            all.push_back({first, items, n});
+        for_runs([&](const sequence_place& first, piece elements, std::size_t n) {
+            all.push_back({first, elements, n});
         });
         return all;
     }
@@ -342,8 +342,8 @@ auto sequence_store<Items>::runs_of(const dot_blocks& dots) const -> runs {
             });
         return found;
     }
-    for_runs([&](const sequence_place& first, piece items, std::size_t n) {
-        const run whole{first, items, n};
+    for_runs([&](const sequence_place& first, piece elements, std::size_t n) {
+        const run whole{first, elements, n};
         const auto before = static_cast<std::ptrdiff_t>(found.size());
         const auto [low, high] = whole.counters();
         wanted.for_each_in(first.owner(), low, high, [&](const causal_context::interval& range) {

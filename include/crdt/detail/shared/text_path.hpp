@@ -32,6 +32,7 @@ const text_content* text_below(const Store* map, const Key& key, const Keys&... 
 template <class K, class Row, class Key>
 located_text locate_in_row(const row_map<K, Row>&, const Key&) {
     static_assert(false, "text_at: after the key of a row, name its field, as in &card::title");
+    return {};
 }
 template <class K, class Row, class Key, class Member, class... Keys>
 located_text locate_in_row(const row_map<K, Row>& rows, const Key& key, Member field,
