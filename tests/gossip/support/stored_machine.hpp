@@ -201,7 +201,10 @@ private:
         const app all = image.join_of_writes(false);
         for (written& each : image.writes) {
             if (each.is_sure) each.delta = crdt::difference(each.delta, delta);
-            if (delta.marks.contains(each.mark)) each.mark.clear();
+            if (!delta.marks.contains(each.mark)) continue;
+            each.mark.clear();
+            // An update that has inherited dots goes whole, also what this version cannot list.
+            if (running->is_old()) each.delta.new_marks = {};
         }
         image.writes.push_back({all, {}, false});
     }
