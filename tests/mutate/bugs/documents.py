@@ -72,7 +72,7 @@ BUGS: dict[str, list[Edit]] = {
         STEP, "value.context().contains(*last_minted_)", "true"
     ),
     "U8_assignment_unseen": instead(HISTORY, "!recorded.is_complete()", "false"),
-    "U8_rollback_of_an_erasure_unseen": unless(STEP, "witness_ = d;"),
+    "U8_rollback_of_an_erasure_unseen": unless(STEP, "witness_ = dot{older.intervals()"),
     "U8_only_one_erased_dot_checked": instead(HISTORY, "!from.back().is_applied(state)", "false"),
     "U8_throwing_function_is_no_step": [
         (HISTORY, "recorded.drop_survivors();", "if (BUG) return; @")

@@ -91,10 +91,10 @@ public:
         dots_.minted.merge(minted);
         for (const auto& range : minted.intervals()) last_minted_ = dot{range.replica, range.last};
 
-        journal.for_each([&](const dot& d, const view& v) {
-            if (!minted.contains(d)) witness_ = d;
-            if (!dots_.minted.contains(d)) store_shortcuts::put_if_absent(cancelled_, d, v);
-        });
+        const causal_context gone = store_shortcuts::live_dots(journal);
+        if (const causal_context older = gone.difference(minted); !older.empty())
+            witness_ = dot{older.intervals().back().replica, older.intervals().back().last};
+        store_shortcuts::copy(cancelled_, journal, gone.difference(dots_.minted));
         if constexpr (!views_sequence<view>)
             for_each_changed_entry(update.live(), journal, minted,
                                    [&](const view& entry) { note_entry(update.live(), entry); });
@@ -108,11 +108,9 @@ public:
     }
     /// The same after a look at all that the step has minted and cancelled.
     bool is_applied(const C& value) const {
-        bool is_gone = true;
-        cancelled_.for_each([&](const dot& d, const auto&) {
-            is_gone =
-                is_gone && value.context().contains(d) && !causal_access::live(value).holds(d);
-        });
+        const causal_context gone = store_shortcuts::live_dots(cancelled_);
+        const bool is_gone = gone.leq(value.context()) &&
+                             store_shortcuts::live_dots(causal_access::live(value), gone).empty();
         return is_gone && dots_.minted.leq(value.context()) && seems_applied(value);
     }
 

@@ -10,6 +10,7 @@
 #include "store_journal.hpp"
 
 #include <optional>
+#include <utility>
 #include <vector>
 
 namespace joinery::crdt::detail {
@@ -73,7 +74,7 @@ void restore_below(const restore_scope<Store>& scope, const K& key, reversal& un
         if (const value_store* const found = other->below(key)) inner.others.push_back(found);
     value_store restored;
     restore(inner, undo, restored);
-    restored.for_each([&](const dot& d, const auto& v) { into.put(d, {&key, v}); });
+    detail::copy_below(into, key, std::move(restored));
 }
 
 template <class Store>

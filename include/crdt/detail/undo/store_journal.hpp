@@ -3,6 +3,7 @@
 
 #include "../causal/journal.hpp"
 #include "../causal/store_shortcuts.hpp"
+#include "../sequence/sequence_views.hpp"
 #include "../tree/tree_store.hpp"
 
 #include <optional>
@@ -29,23 +30,35 @@ void with_shown_view(const Store& live, const dot& d, const typename Store::view
     }
 }
 
+/// Puts the dots of a store below a key of a map, unless the map holds them.
+template <class Map>
+void copy_below(Map& map, const key_of_map<Map>& key, store_below<Map> store) {
+    Map lifted;
+    lifted.adopt(key, store);
+    store_shortcuts::copy(map, lifted, store_shortcuts::live_dots(lifted));
+}
+
 /// Copies what is cancelled in a store. `Interface` is journal<Store>, or derives from it.
 template <class Store, class Interface>
 class copying_journal : public Interface {
 public:
     void record(const Store& live, const causal_context& claimed, const Store* kept) final {
-        live.for_each_in(claimed, [&](const dot& d, const auto& v) {
-            if (kept != nullptr && kept->holds(d)) return;
-            with_shown_view(live, d, v, [&](const auto& shown) { add(d, shown); });
-        });
+        if constexpr (views_sequence<typename Store::view>) {
+            cancelled_.copy_from(live,
+                                 kept != nullptr ? claimed.difference(kept->live_dots()) : claimed);
+        } else {
+            live.for_each_in(claimed, [&](const dot& d, const auto& v) {
+                if (kept != nullptr && kept->holds(d)) return;
+                with_shown_view(live, d, v, [&](const auto& shown) {
+                    store_shortcuts::put_if_absent(cancelled_, d, shown);
+                });
+            });
+        }
     }
     Store& cancelled() { return cancelled_; }
 
 protected:
     ~copying_journal() = default;
-    void add(const dot& d, const typename Store::view& v) {
-        store_shortcuts::put_if_absent(cancelled_, d, v);
-    }
 
 private:
     Store cancelled_;
@@ -78,7 +91,7 @@ private:
     void flush() {
         store_below<Store>& of_value = of_value_.cancelled();
         if (of_value.dot_count() == 0) return;
-        of_value.for_each([&](const dot& d, const auto& v) { this->add(d, {&*key_, v}); });
+        detail::copy_below(base::cancelled(), *key_, of_value);
         of_value = {};
     }
 
