@@ -920,14 +920,14 @@ TEST_CASE("no two amounts return under one dot, however often they are undone (r
 
 TEST_CASE("an undo brings back a long text that was erased as a whole") {
     crdt::text all;
-    crdt::undo_history<crdt::text> history;
+    crdt::undo_history<crdt::text> steps;
     const crdt::replica_id self{1};
     const std::string letters(5000, 'x');
     all.insert(self, 0, letters);
-    history.record([&](crdt::text& text, auto id) { return text.erase(id, 0, letters.size()); })(
+    steps.record([&](crdt::text& text, auto id) { return text.erase(id, 0, letters.size()); })(
         all, self);
     REQUIRE(all.empty());
-    history.undo()(all, self);
+    steps.undo()(all, self);
     CHECK(all.value() == letters);
 }
 
