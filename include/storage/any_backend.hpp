@@ -7,7 +7,9 @@
 #include <cassert>
 #include <concepts>
 #include <memory>
+#include <optional>
 #include <span>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -35,6 +37,11 @@ public:
     bool is_locked() const { return held().is_locked(); }
     bool syncs_names() const { return held().syncs_names(); }
 
+    /// These three throw store_failure unless it holds a random_access_backend.
+    std::vector<std::string> record_names() { return held().record_names(); }
+    std::optional<stored_record> read_one(const std::string& name) { return held().read_one(name); }
+    void release(const std::string& name) { held().release(name); }
+
 private:
     struct calls {
         virtual ~calls() = default;
@@ -43,6 +50,9 @@ private:
         virtual std::vector<store_result> perform(std::span<const store_request> writes) = 0;
         virtual bool is_locked() const = 0;
         virtual bool syncs_names() const = 0;
+        virtual std::vector<std::string> record_names() = 0;
+        virtual std::optional<stored_record> read_one(const std::string& name) = 0;
+        virtual void release(const std::string& name) = 0;
     };
     template <class Backend>
     struct holder final : calls {
@@ -65,8 +75,24 @@ private:
             if constexpr (requires { its.syncs_names(); }) return its.syncs_names();
             return true;
         }
+        std::vector<std::string> record_names() override {
+            if constexpr (random_access_backend<Backend>) return its.record_names();
+            refuse_random_access();
+        }
+        std::optional<stored_record> read_one([[maybe_unused]] const std::string& name) override {
+            if constexpr (random_access_backend<Backend>) return its.read_one(name);
+            refuse_random_access();
+        }
+        void release([[maybe_unused]] const std::string& name) override {
+            if constexpr (random_access_backend<Backend>) return its.release(name);
+            refuse_random_access();
+        }
         Backend its;
     };
+
+    [[noreturn]] static void refuse_random_access() {
+        throw store_failure("this backend cannot read single records; use a storage::file_backend");
+    }
 
     calls& held() const {
         assert(held_ != nullptr);
@@ -76,6 +102,6 @@ private:
     std::unique_ptr<calls> held_;
 };
 
-static_assert(backend<any_backend>);
+static_assert(random_access_backend<any_backend>);
 
 } // namespace joinery::storage

@@ -5,7 +5,9 @@
 #include "store_failure.hpp"
 
 #include <concepts>
+#include <optional>
 #include <span>
+#include <string>
 #include <vector>
 
 namespace joinery::storage {
@@ -49,6 +51,19 @@ template <class B>
 concept backend = requires(B& place, std::span<const store_request> writes) {
     { place.read_all() } -> std::same_as<std::vector<stored_record>>;
     { place.perform(writes) } -> std::same_as<std::vector<store_result>>;
+};
+
+/// A backend whose records can be read one at a time, as a gossip::document_set does.
+///
+///     record_names  the names of all records; called once, in the place of read_all
+///     read_one      a record as salvage_all would list it, at any time; nothing if there is none
+///     release       says that the next write of a record, if any, is no append. So the backend
+///                   may forget what it keeps in memory about that record.
+template <class B>
+concept random_access_backend = backend<B> && requires(B& place, const std::string& name) {
+    { place.record_names() } -> std::same_as<std::vector<std::string>>;
+    { place.read_one(name) } -> std::same_as<std::optional<stored_record>>;
+    place.release(name);
 };
 
 } // namespace joinery::storage
