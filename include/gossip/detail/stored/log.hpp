@@ -21,6 +21,9 @@ namespace joinery::gossip::detail {
 /// Source     the rules D of docs/internals/invariants.md.
 class document_log {
 public:
+    static constexpr const char* record_name = "document";
+    static constexpr const char* torn_name = "document-torn";
+
     /// Writes nothing. Throws as the constructor of document_record does, but no document_damaged
     /// if it `salvages`.
     document_log(storage::any_backend backend, std::uint32_t hash_key, bool salvages,
@@ -62,16 +65,23 @@ public:
     }
     /// The first write stores them. Precondition: there has been none.
     void add_servers(std::span<const std::byte> ids) { record_.add_servers(ids); }
+    void note_sent(update_range numbers) { record_.note_sent(numbers); }
     void replace(document_record next) {
         write_whole(next.bytes());
         record_ = std::move(next);
     }
 
+    /// The record with all that its backend could not decode.
+    static std::vector<std::byte> whole_of(const storage::stored_record& stored) {
+        if (stored.is_damaged) return stored.undecoded;
+        std::vector<std::byte> all = stored.bytes;
+        all.insert(all.end(), stored.undecoded.begin(), stored.undecoded.end());
+        return all;
+    }
+
 private:
     using act = storage::store_request::kind;
     using bytes_view = std::span<const std::byte>;
-    static constexpr const char* record_name = "document";
-    static constexpr const char* torn_name = "document-torn";
 
     void open(std::uint32_t hash_key, const storage::stored_record& stored) {
         if (!stored.readable) throw storage::store_failure("the stored document cannot be read");
@@ -84,13 +94,6 @@ private:
         unsaved_torn_.assign(torn.begin(), torn.end());
         unsaved_torn_.insert(unsaved_torn_.end(), stored.undecoded.begin(), stored.undecoded.end());
         torn_size_ = unsaved_torn_.size();
-    }
-    /// The record with all that its backend could not decode.
-    static std::vector<std::byte> whole_of(const storage::stored_record& stored) {
-        if (stored.is_damaged) return stored.undecoded;
-        std::vector<std::byte> all = stored.bytes;
-        all.insert(all.end(), stored.undecoded.begin(), stored.undecoded.end());
-        return all;
     }
 
     void write_whole(bytes_view bytes) {

@@ -43,6 +43,8 @@ public:
         passes_[2].left = {refused.front(), start - 1};
     }
 
+    void skip_retries() { passes_[1].left = passes_[2].left = {1, 0}; }
+
     /// Empty if nothing is due. One of the calls below must follow for any other result.
     updates next(const document_outbox& outbox) {
         if (refusals_ == max_refusals) return {};

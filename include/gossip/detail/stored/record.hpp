@@ -12,6 +12,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string>
 #include <utility>
@@ -85,7 +86,7 @@ public:
         return bytes().subspan(update.offset, update.size);
     }
     std::uint64_t token() const { return token_; }
-    /// The encoded server_ids; empty if it has none.
+    /// The encoded server_ids, or the name of a document in a set; empty if it has neither.
     bytes_view servers() const { return bytes().subspan(servers_offset_, servers_size_); }
     /// The number of the newest update; 0 if there is none.
     std::uint64_t last_number() const { return last_number_; }
@@ -110,6 +111,15 @@ public:
         }
         apply(entry, bytes_.size());
     }
+
+    /// Takes sent updates out of the outbox ahead of their mark.
+    /// Precondition: their numbers follow those of waiting_mark(), if there is one.
+    void note_sent(update_range numbers) {
+        outbox_.remove(numbers);
+        waiting_mark_ = {waiting_mark_ ? waiting_mark_->first : numbers.first, numbers.last};
+    }
+    /// The updates that are noted as sent, and that the bytes still list as unsent.
+    const std::optional<update_range>& waiting_mark() const { return waiting_mark_; }
 
     /// Adds server ids that need no write of their own, and that bring no compaction nearer.
     void add_servers(bytes_view ids) {
@@ -170,7 +180,10 @@ private:
                 servers_offset_ = payload_offset;
                 servers_size_ = entry.payload.size();
                 break;
-            case kind::sent: outbox_.remove(entry.numbers); break;
+            case kind::sent:
+                outbox_.remove(entry.numbers);
+                if (waiting_mark_ == entry.numbers) waiting_mark_.reset();
+                break;
             case kind::refused: outbox_.set_status(entry.numbers, update_status::refused); break;
             case kind::partial: outbox_.set_status(entry.numbers, update_status::partial); break;
             case kind::merged: break;
@@ -220,6 +233,7 @@ private:
     std::vector<std::byte> bytes_;
     std::size_t snapshot_size_ = 0;
     document_outbox outbox_;
+    std::optional<update_range> waiting_mark_;
     std::uint64_t token_ = 0;
     std::uint64_t last_number_ = 0;
     std::size_t servers_offset_ = 0;

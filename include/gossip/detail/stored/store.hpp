@@ -114,6 +114,8 @@ private:
         document_.port_.local.assign(std::move(typed::value_of(*state)));
     }
     void call_watches() override { document_.call_watches(); }
+    bool is_watched() const override { return document_.port_.local.watches.has_running(); }
+    bool is_empty() const override { return crdt::is_bottom(document_.state()); }
     record_value decode(bytes_view stored) const override {
         value decoded = value::decode(stored);
         return {typed::make(std::move(decoded.state), path()), std::move(decoded.kept)};

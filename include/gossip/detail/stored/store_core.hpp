@@ -13,6 +13,7 @@
 #include "prerequisites.hpp"
 #include "record_rewriter.hpp"
 #include "record_values.hpp"
+#include "store_observer.hpp"
 
 #include <algorithm>
 #include <cstddef>
@@ -30,7 +31,8 @@ struct document_setup {
     document_setup(test_seed given) : seed(given.value) {}
 
     std::uint64_t seed;
-    bool salvages = false; ///< see stored_document::salvage
+    bool salvages = false;        ///< see stored_document::salvage
+    bool stores_hash_key = false; ///< so that a document_set can name the record
     // Only the library's tests change these.
     std::size_t min_log = std::size_t{64} << 10U;   ///< bytes that a compaction waits for
     std::size_t max_outbox = std::size_t{4} << 20U; ///< bytes of the updates that it keeps apart
@@ -62,6 +64,8 @@ public:
         reload();
         self_ = ids_.find(record().token()).value_or(self_);
         if (port().uses_server_ids()) open_servers(port().options().server_id);
+        if (setup.stores_hash_key && record().servers().empty())
+            log_.add_servers(bytes_of(port().options().hash_key));
     }
     store_core(const store_core&) = delete;
     store_core& operator=(const store_core&) = delete;
@@ -78,6 +82,9 @@ public:
         typed_.call_watches();
     }
     std::uint64_t draw() { return random_.next(); }
+    const store_port& typed() const { return typed_; }
+    /// While it has an observer, the marks of sent updates wait for store_waiting_mark().
+    void observe(store_observer* observer) { observer_ = observer; }
 
     const document_record& record() const { return log_.record(); }
     const document_outbox& outbox() const { return record().outbox(); }
@@ -108,17 +115,27 @@ public:
     /// `delta` is empty for an update without effect.
     void store_update(bytes_view delta, std::uint64_t token) {
         const std::uint64_t number = record().last_number() + 1;
-        if (!delta.empty())
+        if (!delta.empty()) {
             log_.append({kind::update, {number, number}, token, delta});
-        else if (token != 0)
+            tell(kind::update, delta);
+        } else if (token != 0) {
             log_.append({.what = kind::token, .token = token});
+        }
     }
     void store_merged(bytes_view value, folding may_fold) {
+        if (observer_ != nullptr) observer_->before_merge();
         append({.what = kind::merged, .payload = value}, may_fold);
+        tell(kind::merged, value);
     }
     /// The same for a session.
     void store_part(const sync_part& value) {
         store_merged(typed_.encode(value, {}), folding::never);
+    }
+
+    /// Replaces the record by a snapshot of what it holds.
+    void compact() {
+        log_.replace(rewriter().compacted(kept_));
+        prerequisites_ = {}; // it keeps the numbers of sent updates
     }
 
     /// Makes the state that of the record. It may lose dots, so it goes on under a new id (D4).
@@ -184,12 +201,27 @@ public:
     // What the server has said
 
     void mark_sent(update_range numbers) {
-        if (!outbox().within(numbers).empty()) append({kind::sent, numbers}, folding::never);
+        if (outbox().within(numbers).empty()) return;
+        if (observer_ == nullptr) return append({kind::sent, numbers}, folding::never);
+        const std::optional<update_range> waiting = record().waiting_mark();
+        if (waiting && waiting->last + 1 != numbers.first) store_waiting_mark();
+        follow({kind::sent, numbers}, [&] {
+            for (const unsent_update& each : outbox().within(numbers))
+                tell(kind::sent, record().delta_of(each));
+            log_.note_sent(numbers);
+        });
+    }
+    /// If a crash loses that mark, its updates are only sent again.
+    void store_waiting_mark() {
+        if (const auto numbers = record().waiting_mark())
+            append({kind::sent, *numbers}, folding::never);
     }
     void mark(update_range numbers, update_status status) {
         const auto differs = [&](const unsent_update& each) { return each.status != status; };
-        if (std::ranges::any_of(outbox().within(numbers), differs))
-            append(document_record::mark(numbers, status), folding::never);
+        if (!std::ranges::any_of(outbox().within(numbers), differs)) return;
+        const document_entry entry = document_record::mark(numbers, status);
+        append(entry, folding::never);
+        tell(entry.what, {});
     }
 
     /// The remainder takes the place of an earlier one.
@@ -197,7 +229,7 @@ public:
         if (is_present_remainder(*result.remainder))
             mark_delivered(result);
         else
-            replace(rewriter().with_leftovers_settled(result));
+            replace_settled(result);
         delivered_tree_imports_ = (std::max)(delivered_tree_imports_, result.tree_imports);
     }
 
@@ -206,6 +238,7 @@ public:
         if (!outbox().has(&unsent_update::is_refused)) return;
         replace(rewriter().without_refused());
         ++generation_;
+        if (observer_ != nullptr) observer_->on_discard();
         reload();
     }
 
@@ -263,14 +296,21 @@ private:
 
     void append(const document_entry& entry, folding may_fold) {
         compact_if_due(may_fold);
+        follow(entry, [&] { log_.append(entry); });
+    }
+    /// Keeps what is known about the unsent updates in step with an entry that `apply` applies.
+    void follow(const document_entry& entry, containers::function_ref<void()> apply) {
         try {
             values_.follow(entry);
-            log_.append(entry);
+            apply();
         } catch (...) {
             values_.forget_base();
             throw;
         }
         if (outbox().empty()) forget_updates();
+    }
+    void tell(kind what, bytes_view value) {
+        if (observer_ != nullptr) observer_->on_stored(what, value);
     }
     /// For a record whose base or whose unsent deltas differ.
     void replace(document_record next) {
@@ -291,8 +331,7 @@ private:
         const std::size_t max_log = log_.may_append() ? (std::max)(snapshot, setup_.min_log) : 0;
         if (log <= max_log) return;
         if (may_fold == folding::if_due && fold_if_due()) return;
-        log_.replace(rewriter().compacted(kept_));
-        prerequisites_ = {}; // it keeps the numbers of sent updates
+        compact();
     }
     /// Compacts the record and returns true, if the outbox has outgrown its room.
     bool fold_if_due() {
@@ -326,10 +365,19 @@ private:
                                &unsent_update::numbers))
             mark_sent(numbers);
         else
-            replace(rewriter().with_leftovers_settled(result));
+            replace_settled(result);
+    }
+    void replace_settled(const leftovers_result& result) {
+        const auto count_updates = [&] {
+            return std::ranges::count(outbox().all(), false, &unsent_update::is_remainder);
+        };
+        const auto before = count_updates();
+        replace(rewriter().with_leftovers_settled(result));
+        if (count_updates() < before) tell(kind::sent, {});
     }
 
     store_port& typed_;
+    store_observer* observer_ = nullptr;
     document_setup setup_;
     gossip::random random_;
     document_log log_;

@@ -28,6 +28,8 @@ public:
     /// Replaces the state, by one that may lack some of it.
     virtual void assign(sync_part::pointer state) = 0;
     virtual void call_watches() = 0;
+    virtual bool is_watched() const = 0;
+    virtual bool is_empty() const = 0;
 
     /// Throws wire::decode_error.
     virtual record_value decode(bytes_view stored) const = 0;

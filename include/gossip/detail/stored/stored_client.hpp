@@ -42,14 +42,20 @@ public:
     }
 
     bool receive(bytes_view reply, sync_accept accept) {
-        if (status() != sync_status::running || request_.empty()) return false;
+        if (!awaits_reply()) return false;
+        const auto store = store_.lock();
+        const bool is_its_reply = receive_without_watches(reply, accept);
+        store->call_watches();
+        return is_its_reply;
+    }
+    bool receive_without_watches(bytes_view reply, sync_accept accept) {
+        if (!awaits_reply()) return false;
         const auto store = store_.lock();
         bool is_its_reply = false;
         ending_on_exception([&] {
             is_its_reply = phase_ == phase::comparing ? on_comparison(*store, reply, accept)
                                                       : on_delta_reply(*store, reply);
         });
-        store->call_watches();
         return is_its_reply;
     }
 
@@ -62,6 +68,8 @@ public:
         if (!failed_write_.empty()) return failed_write_;
         return meaning_of(outcome_).reason;
     }
+    /// Whether this program has fields that the server's lacks.
+    bool has_extra_fields() const { return comparison_.has_extra_fields(); }
 
 private:
     enum class phase : std::uint8_t {
@@ -74,6 +82,7 @@ private:
         ended,
     };
 
+    bool awaits_reply() const { return status() == sync_status::running && !request_.empty(); }
     bool is_abandoned() const {
         if (phase_ == phase::ended) return false;
         const auto store = store_.lock();
@@ -84,7 +93,7 @@ private:
         note(outcome);
         phase_ = phase::ended;
     }
-    void ending_on_exception(function_ref<void()> f) {
+    void ending_on_exception(containers::function_ref<void()> f) {
         try {
             f();
         } catch (...) {

@@ -26,6 +26,9 @@ public:
         : max_bytes_(store.port().sizes().share(1) - message_overhead),
           schedule_(store.outbox(), max_bytes_, store.last_with_unknown_fields(), store.draw()) {}
 
+    /// Leaves the updates alone that a server has refused before. Call it before next().
+    void skip_retries() { schedule_.skip_retries(); }
+
     /// The worst that was said of any update.
     sync_outcome outcome() const { return outcome_; }
 

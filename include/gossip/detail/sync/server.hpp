@@ -33,21 +33,19 @@ public:
     std::vector<std::byte> answer(sync_port& port, bytes_view bytes, sync_accept accept,
                                   shown what) {
         sync_reply reply;
-        sync_part::pointer delta;
-        sync_outcome failure = sync_guarded([&] {
-            sync_part::pointer admitted = serve(port, bytes, reply);
-            if (admitted && what == shown::news) port.keep_news(*admitted);
-            if (admitted && !admitted->is_bottom()) delta = std::move(admitted);
-        });
-        if (delta && what != shown::nothing && !accept(*delta))
-            reply.outcome = sync_outcome::rejected;
-        else if (delta)
-            failure = sync_guarded([&] { port.merge(std::move(delta)); });
-        if (failure != sync_outcome::ok) {
-            reply.outcome = failure;
-            reply.step = sync_step::none;
-        }
+        merge_admitted(port, [&] { return serve(port, bytes, reply); }, accept, what, reply);
         return encode_sync_message(reply);
+    }
+    /// What answer() would say of a request that has only this delta.
+    sync_outcome take(sync_port& port, sync_blob delta, sync_accept accept, shown what) {
+        const std::size_t bytes = delta.size();
+        if (bytes > port.sizes().longest_message()) return sync_outcome::message_too_large;
+        sync_request request;
+        request.exchange.delta = std::move(delta);
+        sync_reply reply;
+        const call current{port, request, bytes, port.sizes(), reply};
+        merge_admitted(port, [&] { return admit(current); }, accept, what, reply);
+        return reply.outcome;
     }
 
     /// Whether any client has begun a comparison.
@@ -86,6 +84,24 @@ private:
             return std::move(result.value);
         }
     };
+
+    static void merge_admitted(sync_port& port, containers::function_ref<sync_part::pointer()> read,
+                               sync_accept accept, shown what, sync_reply& reply) {
+        sync_part::pointer delta;
+        sync_outcome failure = sync_guarded([&] {
+            sync_part::pointer admitted = read();
+            if (admitted && what == shown::news) port.keep_news(*admitted);
+            if (admitted && !admitted->is_bottom()) delta = std::move(admitted);
+        });
+        if (delta && what != shown::nothing && !accept(*delta))
+            reply.outcome = sync_outcome::rejected;
+        else if (delta)
+            failure = sync_guarded([&] { port.merge(std::move(delta)); });
+        if (failure != sync_outcome::ok) {
+            reply.outcome = failure;
+            reply.step = sync_step::none;
+        }
+    }
 
     /// Fills the reply. Returns what the request may merge, or null.
     sync_part::pointer serve(const sync_port& port, bytes_view bytes, sync_reply& reply) {

@@ -85,14 +85,16 @@ public:
         counted(true);
     }
 
-    const sync_options& options() const override { return options_; }
-    sync_identity identity() const override {
-        sync_identity result{.hash_key = hash_key_};
+    static sync_identity identity_under(std::uint32_t hash_key) {
+        sync_identity result{.hash_key = hash_key};
         if constexpr (wire::named_schema<State>) result.name = name_hash(State::schema_name);
         if constexpr (requires { State::accepted_schema_name; })
             result.accepted_name = name_hash(State::accepted_schema_name);
         return result;
     }
+
+    const sync_options& options() const override { return options_; }
+    sync_identity identity() const override { return identity_under(hash_key_); }
     const server_ids& servers() const override { return known_servers; }
     wire::digest fingerprint() const override { return local.root() + local.context_digest(); }
     const std::vector<std::uint32_t>& fields() const override { return local.fields(); }

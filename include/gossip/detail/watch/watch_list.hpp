@@ -71,6 +71,12 @@ public:
     presence_fields<State> presence;
 
     bool empty() const { return all_.empty() && !has_presence<State>(); }
+    /// Whether any watch has not ended.
+    bool has_running() const {
+        for (const auto& each : all_)
+            if (!each->has_ended()) return true;
+        return false;
+    }
     change begin_change() { return change(*this); }
     void add(std::shared_ptr<watcher<State>> one) {
         if (!is_polling_) remove_ended();
