@@ -23,7 +23,7 @@ string(CONCAT longest "^(stream/(worker|gossiped)|merkle/random_sessions|testing
 # The files of a module instantiate much the same, which takes longer than all the rest, so they are
 # compiled as one unit. For that each has a namespace of its own. A file whose path matches one of
 # these patterns goes into the first such unit instead.
-set(units planted elements plain searches jobs sync)
+set(units planted elements plain searches jobs sync sets)
 set(files_of_planted "^crdt/.*/planted_")
 set(files_of_elements "^crdt/.*/(element_types|mixed_programs)")
 string(CONCAT files_of_plain "^crdt/(counters/|sequences/"
@@ -33,6 +33,7 @@ string(CONCAT files_of_plain "^crdt/(counters/|sequences/"
 set(files_of_searches "/exhaustive|^merkle/(random_sessions|reconciler)")
 set(files_of_jobs "^stream/(live|worker)/")
 set(files_of_sync "^gossip/sync/")
+set(files_of_sets "^gossip/set/")
 
 if(NOT CMAKE_BUILD_TYPE STREQUAL "Debug")
   set(options_of_planted -O0)

@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../../wire/hash.hpp"
+#include "../datagram/layout.hpp"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <span>
+#include <string_view>
+#include <vector>
+
+namespace joinery::gossip::detail::sets {
+
+/// Whose documents a set holds: on which servers, and as which user (rule S18).
+///
+/// Invariant  `servers` ascends. Linked servers end with the same list, in whatever order they meet.
+struct account {
+    static constexpr std::size_t max_servers = 64;
+    /// Stands for the user of a link between two servers.
+    static constexpr std::uint32_t a_server = 0;
+
+    std::uint64_t own_id = 0; ///< as old as the catalogue, so that each backup has it
+    std::vector<std::uint64_t> servers;
+    bool has_user = false; ///< it has connected to a server
+    std::uint32_t user = 0;
+
+    static std::uint32_t hash_of(std::string_view user_name) {
+        const auto hash = static_cast<std::uint32_t>(wire::content_hash64(bytes_of(user_name)));
+        return hash == a_server ? 1 : hash;
+    }
+
+    bool has_any_of(std::span<const std::uint64_t> ids) const {
+        return std::ranges::find_first_of(ids, servers) != ids.end();
+    }
+    void add_servers(std::span<const std::uint64_t> ids) {
+        servers.insert(servers.end(), ids.begin(), ids.end());
+        std::ranges::sort(servers);
+        servers.erase(std::unique(servers.begin(), servers.end()), servers.end());
+        if (servers.size() > max_servers) servers.resize(max_servers);
+    }
+
+    static void layout(auto& m, auto io) {
+        io.fixed(m.own_id).list(m.servers, sizeof m.own_id).fixed(m.has_user, m.user);
+    }
+    friend bool operator==(const account&, const account&) = default;
+};
+
+} // namespace joinery::gossip::detail::sets

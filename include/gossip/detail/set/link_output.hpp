@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../../containers/function_ref.hpp"
+#include "messages.hpp"
+#include "setup.hpp"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <list>
+#include <utility>
+#include <vector>
+
+namespace joinery::gossip::detail::sets {
+
+/// The messages that a link has yet to send, and the credit of both sides (rule S15).
+///
+/// State      the queue; the bytes that the peer has not credited, and those that it is owed for.
+/// Invariant  a message begins to leave only while less than a window is not credited.
+/// Source     the flow control of HTTP/2 and QUIC.
+class link_output {
+public:
+    /// Makes a message that has waited elsewhere; null if there is none.
+    using late_source = containers::function_ref<message::pointer()>;
+
+    explicit link_output(const set_setup& setup)
+        : window_(setup.window), max_queue_(setup.max_queue) {}
+
+    bool empty() const { return queue_.empty(); }
+    std::size_t change_bytes() const { return change_bytes_; }
+    bool has_room_for(const message& change) const {
+        return change_bytes_ + change.size() <= max_queue_;
+    }
+    /// Whether further replies would have to wait for credit.
+    bool is_backed_up() const { return uncredited_ + other_bytes_ >= window_; }
+
+    void add(message::pointer next) {
+        queue_.push_back(std::move(next));
+        bytes_like(*queue_.back()) += queue_.back()->size();
+    }
+    /// Throws link_failure.
+    void on_credit(std::uint64_t bytes) {
+        expect(bytes <= uncredited_);
+        uncredited_ -= wire::as_size(bytes);
+    }
+    /// Counts bytes of the peer as handled.
+    void owe(std::size_t bytes) { owed_ += bytes; }
+    bool is_credit_due() const { return owed_ >= (std::min)(window_, min_credit); }
+
+    /// All that may leave now. The queue and the late messages take turns.
+    std::vector<std::byte> take(late_source late) {
+        wire::writer w;
+        while (uncredited_ < window_) {
+            message::pointer next = is_late_turn_ ? late() : pop();
+            if (!next) next = is_late_turn_ ? pop() : late();
+            if (!next) break;
+            is_late_turn_ = !is_late_turn_;
+            const std::size_t before = w.size();
+            next->write(w, count_++);
+            uncredited_ += w.size() - before;
+        }
+        if (is_credit_due()) {
+            const varint_body credit{std::exchange(owed_, 0)};
+            message::with(message_kind::credit, {}, credit)->write(w, count_++);
+        }
+        return w.take();
+    }
+    /// The last message of a link, which needs no credit.
+    std::vector<std::byte> take_close() {
+        wire::writer w;
+        message::of(message_kind::close, {})->write(w, count_++);
+        return w.take();
+    }
+    void clear() noexcept { queue_.clear(); }
+
+private:
+    static constexpr std::size_t min_credit = std::size_t{16} << 10U;
+
+    std::size_t& bytes_like(const message& one) {
+        return one.kind() == message_kind::change ? change_bytes_ : other_bytes_;
+    }
+    message::pointer pop() {
+        if (queue_.empty()) return nullptr;
+        message::pointer first = std::move(queue_.front());
+        queue_.pop_front();
+        bytes_like(*first) -= first->size();
+        return first;
+    }
+
+    std::size_t window_;
+    std::size_t max_queue_;
+    std::list<message::pointer> queue_;
+    std::size_t change_bytes_ = 0; ///< in the queue
+    std::size_t other_bytes_ = 0;
+    std::size_t uncredited_ = 0;
+    std::size_t owed_ = 0;
+    std::uint32_t count_ = 0;
+    bool is_late_turn_ = false; ///< not at first, since the hello is in the queue
+};
+
+} // namespace joinery::gossip::detail::sets
