@@ -24,7 +24,7 @@ first_block cpp <"$source/README.md" >app.cpp
 ./app | grep -x '2 items, 7 visits'
 
 printf '#include <joinery/%s.hpp>\n' wire crdt merkle gossip storage gossip/stored_document \
-    storage/file_backend >core.cpp
+    gossip/document_set storage/file_backend >core.cpp
 "$compiler" -std=c++23 -isystem vendor -fsyntax-only -MD -MF headers.txt core.cpp
 if tr ' ' '\n' <headers.txt | grep /joinery/ | grep -v vendor/joinery/; then
     echo "These headers come from another copy of Joinery" >&2
