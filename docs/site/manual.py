@@ -21,7 +21,10 @@ OTHER_HEADINGS = {
     "crdt::undo_history": ["boards.md", "Undo"],
     "crdt::version_vector": ["Vector clocks"],
     "gossip::document": ["Storing it yourself"],
+    "gossip::document_set": ["document-set.md"],
     "gossip::engine": ["Run the engine on your own transport"],
+    "gossip::permissions": ["Rights and folders"],
+    "gossip::set_link": ["The transport"],
     "gossip::stored_document": ["sync.md"],
     "merkle::basic_index": ["index"],
 }

@@ -102,6 +102,11 @@ add_test(NAME docs.first_sync COMMAND bash "${CMAKE_CURRENT_SOURCE_DIR}/first_sy
   $<TARGET_FILE:joinery_docs_first_sync>)
 set_tests_properties(docs.first_sync PROPERTIES LABELS docs)
 
+joinery_first_program(first_set docs/core/document-set.md)
+add_test(NAME docs.first_set COMMAND bash "${CMAKE_CURRENT_SOURCE_DIR}/first_set.sh"
+  $<TARGET_FILE:joinery_docs_first_set> "${PROJECT_SOURCE_DIR}/docs/core/document-set.md")
+set_tests_properties(docs.first_set PROPERTIES LABELS docs)
+
 add_test(NAME docs.diagrams COMMAND "${PROJECT_SOURCE_DIR}/scripts/diagrams" --check)
 set_tests_properties(docs.diagrams PROPERTIES LABELS docs)
 

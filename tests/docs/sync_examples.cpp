@@ -38,8 +38,7 @@ struct surroundings : docs_test::own_folder {
     document server{storage::file_backend{"server"}, gossip::test_seed{1}};
     document doc{storage::file_backend{"phone"}, gossip::test_seed{2}};
     document laptop{storage::file_backend{"laptop"}, gossip::test_seed{3}};
-    bytes body;    ///< erases that note
-    bytes message; ///< a live one, which adds the tag "urgent"
+    bytes body; ///< erases that note
     bytes file;
     std::uint64_t saved_id = 0;
     bool is_admin = false;
@@ -51,7 +50,6 @@ struct surroundings : docs_test::own_folder {
             return notes.update(id, "rules", assign);
         }));
         body = doc.message({note_map(doc.state().notes).erase({1}, "rules"), {}});
-        message = doc.message({{}, list().add({2}, "urgent")});
     }
     ~surroundings() {
         CHECK(server.state().notes.contains("rules"));
@@ -71,13 +69,6 @@ struct surroundings : docs_test::own_folder {
         saved_id = server_id;
     }
     void tell_user(const std::string& key) { refusals_told += key == "rules" ? 1 : 0; }
-    bytes send_live(const bytes& live) {
-        bytes reply = post(live);
-        CHECK(gossip::reply_status(reply) == gossip::sync_status::done);
-        send_to_other_clients(live);
-        return reply;
-    }
-    void send_to_other_clients(const bytes& live) { laptop.answer(live); }
 };
 
 // One block declares the document that the others take from the fixture.
