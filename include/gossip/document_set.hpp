@@ -64,6 +64,11 @@ public:
         const auto kept = link_;
         return kept && kept->receive(bytes);
     }
+    /// False once it has ended, which flush() can cause too.
+    bool is_open() const { return link_ && !link_->has_ended(); }
+    /// Whether it has ended because the server has another id, user or type of state than this set.
+    /// Reconnecting does not help then.
+    bool is_mismatch() const { return link_ && link_->is_mismatch(); }
     /// Why it has ended, for your log; empty while it lasts.
     std::string_view reason() const { return link_ ? link_->reason() : "it has no connection"; }
 

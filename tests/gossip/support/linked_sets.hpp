@@ -10,13 +10,12 @@
 #include <joinery/gossip/document_set.hpp>
 #include <joinery/storage/file_backend.hpp>
 
-#include <doctest/doctest.h>
-
 #include <cstddef>
 #include <cstdint>
 #include <initializer_list>
 #include <optional>
 #include <span>
+#include <stdexcept>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -119,7 +118,7 @@ struct connection {
     ~connection() = default;
 
     std::size_t total() const { return all_to_client.size() + all_to_server.size(); }
-    bool is_up() const { return client_end.reason().empty() && server_end.reason().empty(); }
+    bool is_up() const { return client_end.is_open() && server_end.is_open(); }
 
     /// Each flushes the sender and delivers its bytes; false if there were none.
     bool upward() { return deliver(client, to_server, server_end); }
@@ -149,7 +148,7 @@ private:
 template <class... Connections>
 int rest(Connections&... all) {
     for (int trips = 0;; ++trips) {
-        REQUIRE_MESSAGE(trips < 5000, "the links never come to rest");
+        if (trips == 5000) throw std::logic_error("the links never come to rest");
         bool is_busy = false;
         for (connection* each : {&all...}) is_busy = each->trip() || is_busy;
         if (!is_busy) return trips;

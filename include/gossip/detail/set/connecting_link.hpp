@@ -90,14 +90,14 @@ private:
 
     void on_hello(const received& first) override {
         if (first.kind == message_kind::client_hello)
-            throw link_failure("both sides connect; one of them must call serve");
+            throw link_mismatch("both sides connect; one of them must call serve");
         expect(first.kind == message_kind::server_hello);
         const auto hello = decoded<server_hello>(first.rest());
         expect(hello.version >= link_version && !hello.servers.ids.empty());
         const sync_identity state{static_cast<std::uint32_t>(hello.state_name),
                                   static_cast<std::uint32_t>(hello.accepted_name)};
         if (!hub_.config().type.identity.has_state_of(state))
-            throw link_failure("the server has another type of state");
+            throw link_mismatch("the server has another type of state");
         for (const auto& [key, level] : hello.grants) {
             expect(level <= right::erase);
             rights_.add(key, level);
@@ -118,9 +118,9 @@ private:
         account next = hub_.owner();
         const bool expects_id = next.has_user || hub_.config().options.sync.server_id != 0;
         if (expects_id && !next.has_any_of(hello.servers.ids))
-            throw link_failure("this folder syncs with a server that has another server_id");
+            throw link_mismatch("this folder syncs with a server that has another server_id");
         if (next.has_user && next.user != hello.user)
-            throw link_failure("this folder belongs to another user; give each one a folder");
+            throw link_mismatch("this folder belongs to another user; give each one a folder");
         next.add_servers(hello.servers.ids);
         next.has_user = true;
         next.user = hello.user;

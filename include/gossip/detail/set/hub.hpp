@@ -129,8 +129,7 @@ public:
     void flush() {
         if (std::exchange(is_busy_, true)) return;
         const busy_until_return busy{is_busy_};
-        while (has_lost_change_ && !links_.empty())
-            links_.begin()->second.owner.lock()->close("memory has run out");
+        if (has_lost_change_) close_links("memory has run out");
         has_lost_change_ = false;
         while (!awake_.empty()) {
             const auto found = links_.find(awake_.front());
@@ -138,6 +137,9 @@ public:
             if (found != links_.end()) found->second.owner.lock()->flush();
         }
         library_.trim();
+    }
+    void close_links(const char* reason) {
+        while (!links_.empty()) links_.begin()->second.owner.lock()->close(reason);
     }
     /// Runs f, during which a document is in the middle of a change.
     template <class F>
@@ -162,6 +164,7 @@ public:
     void announce(const announcement_key& key, announcement_table::entry next) {
         const announcement_table::entry* const before = announcements_.find(key);
         if (before == nullptr ? next.value.empty() : before->value == next.value) return;
+        if (before != nullptr && before->from.link != next.from.link) return;
         const announced how = next.value.empty()  ? announced::withdrawn
                               : before == nullptr ? announced::added
                                                   : announced::changed;

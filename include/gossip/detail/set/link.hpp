@@ -36,6 +36,7 @@ public:
 
     bool has_ended() const { return reason_ != nullptr; }
     std::string_view reason() const { return has_ended() ? reason_ : ""; }
+    bool is_mismatch() const { return is_mismatch_; }
     const name_map<std::string>& problems() const { return problems_; }
     const grants& rights() const { return rights_; }
     const link_output& output() const { return output_; }
@@ -63,7 +64,8 @@ public:
             bytes = output_.take([&] { return next_late_message(); });
         });
         is_awake_ = false;
-        send(has_ended() ? output_.take_close() : bytes);
+        if (has_ended()) bytes = output_.take_close();
+        send(bytes);
     }
     void close(const char* reason) final {
         end(reason);
@@ -182,6 +184,9 @@ private:
     void ending_on_exception(containers::function_ref<void()> f) {
         try {
             f();
+        } catch (const link_mismatch& mismatch) {
+            is_mismatch_ = true;
+            end_for(mismatch);
         } catch (const link_failure& failure) {
             end_for(failure);
         } catch (const storage::store_failure& failure) {
@@ -224,8 +229,10 @@ private:
     void on_announce(const received& one) {
         const auto body = decoded<announce_body>(one.rest());
         expect(body.value.size() <= announce_body::max_value);
+        // With all 64 bits, a device could choose the id of another's announcement.
+        const std::uint64_t named = is_to_server_ ? body.id : body.id & UINT32_MAX;
         hub_.announce(
-            {one.name, wire::mix(id_, body.id) | 1U},
+            {one.name, wire::mix(id_, named) | 1U},
             {{id_, is_to_server_}, user_for(body.user), std::string(text_of(body.value))});
         // A new one can overtake the withdrawal that has made room for it.
         const std::size_t most = 2 * announcement_table::max_own;
@@ -273,6 +280,7 @@ private:
     name_map<std::string> problems_;
     const char* reason_ = nullptr;
     std::runtime_error failure_{""}; ///< keeps a reason that is no literal
+    bool is_mismatch_ = false;
     bool is_greeted_ = false;
     bool is_awake_ = false;
     bool is_receiving_ = false;

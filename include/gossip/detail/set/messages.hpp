@@ -58,6 +58,12 @@ public:
     using runtime_error::runtime_error;
 };
 
+/// The same for a peer that no new link would suit either.
+class link_mismatch : public link_failure {
+public:
+    using link_failure::link_failure;
+};
+
 inline void expect(bool holds) {
     if (!holds) throw link_failure("the peer has broken the protocol");
 }

@@ -27,7 +27,8 @@ public:
                                             .max_bytes =
                                                 (std::numeric_limits<std::uint64_t>::max)(),
                                             .max_rounds = (std::numeric_limits<unsigned>::max)(),
-                                            .max_found = 2048};
+                                            .max_found = 2048,
+                                            .max_steps = 65'536};
 
     row_index(library& documents, const grants& rights, std::uint32_t salt)
         : index_(hasher_for(salt)) {

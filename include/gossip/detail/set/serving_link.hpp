@@ -113,7 +113,7 @@ private:
 
     void on_hello(const received& hello) override {
         if (hello.kind == message_kind::server_hello)
-            throw link_failure("both sides serve; one of them must call connect");
+            throw link_mismatch("both sides serve; one of them must call connect");
         expect(hello.kind == message_kind::client_hello);
         expect(decoded<varint_body>(hello.rest()).value >= link_version);
     }
