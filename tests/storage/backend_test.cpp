@@ -323,6 +323,73 @@ TEST_CASE_FIXTURE(open_log, "At most four files stay open, and no erased one") {
     }
 }
 
+TEST_CASE_FIXTURE(open_log, "Records are listed without being read, and are read one at a time") {
+    REQUIRE(write(3, kind::replace, "other"));
+    std::ofstream(folder / "half.joinery-new") << "left by a crash";
+    std::ofstream(folder / "Notes.txt") << "no record";
+    std::filesystem::create_directory(folder / "folder");
+    storage::any_backend any = std::move(backend);
+    *files.seen = {};
+    CHECK(any.record_names() == std::vector<std::string>{"folder", "log", "other"});
+    CHECK(files.seen->syncs == 1); // of the folder; each read has one too
+    CHECK_FALSE(std::filesystem::exists(folder / "half.joinery-new"));
+
+    CHECK(any.read_one("other").value().bytes.size() == 3);
+    CHECK_FALSE(any.read_one("folder").value().readable);
+    CHECK_FALSE(any.read_one("missing"));
+    CHECK_THROWS_AS(any.read_one("../data/log"), storage::store_failure);
+}
+
+TEST_CASE_FIXTURE(open_log, "A release closes the record's file") {
+    backend.release("missing");
+    CHECK(files.seen->closes == 0);
+    backend.release("log");
+    CHECK(files.seen->closes == 1);
+    CHECK(backend.read_one("log").value().bytes.size() == 2);
+}
+
+TEST_CASE_FIXTURE(open_log, "An append follows what read_one has found of a changed record") {
+    std::ofstream(log, std::ios::app) << "more";
+    REQUIRE_FALSE(write(1));
+    CHECK(backend.read_one("log").value().bytes.size() == 6);
+    CHECK(write(1));
+    CHECK(std::filesystem::file_size(log) == 7);
+}
+
+TEST_CASE("What read_one returns after a failed write is durable, and takes appends") {
+    for (const bool exists : {false, true})
+        for (std::uint64_t calls = 1; calls < 12; ++calls) {
+            CAPTURE(calls);
+            testing::disk disk(calls);
+            auto backend = open_on(disk);
+            backend.record_names();
+            if (exists) REQUIRE(append_ones(backend));
+            disk.stop_after(calls);
+            append_ones(backend);
+            disk.kill(2); // no process of this test, so the disk only works again
+
+            const auto size_in = [](auto&& place) {
+                return place.read_one("log").value_or(storage::stored_record{}).bytes.size();
+            };
+            const std::size_t size = size_in(backend);
+            testing::disk after_outage = disk;
+            after_outage.cut_power();
+            CHECK(size_in(open_on(after_outage)) == size);
+            CHECK((append_ones(backend) && append_ones(backend)));
+            CHECK(size_in(backend) == size + 40);
+        }
+}
+
+TEST_CASE("A backend that reads only all records at once says so through any_backend") {
+    static_assert(!storage::random_access_backend<storage_test::bucket_backend>);
+    storage_test::bucket place;
+    storage::any_backend any = storage_test::bucket_backend(place, bug{});
+    const doctest::Contains advice("use a storage::file_backend");
+    CHECK_THROWS_WITH_AS(any.record_names(), advice, storage::store_failure);
+    CHECK_THROWS_WITH_AS(any.read_one("log"), advice, storage::store_failure);
+    CHECK_THROWS_WITH_AS(any.release("log"), advice, storage::store_failure);
+}
+
 TEST_CASE("The file backend writes nothing under a name that is no record's") {
     const extras_test::scratch place;
     storage::file_backend backend(place.path() / "in");
