@@ -72,6 +72,9 @@ void tell(Component& component, const store_result& result) {
 /// Begins each record that extras::encoded_backend has written.
 inline constexpr std::string_view encoded_marker = "\xf7JOINR1\n";
 
+/// The record in which extras::encoded_backend notes that all others have one key. It hides it.
+inline constexpr const char* key_note_name = "joinery-key-note";
+
 inline bool is_encoded(const stored_record& record) {
     const std::string_view text(reinterpret_cast<const char*>(record.bytes.data()),
                                 record.bytes.size());

@@ -31,7 +31,7 @@ public:
         inventory found(folder_, salvages);
         content_ = std::move(found.content);
         lost_bytes_ = found.lost_bytes;
-        is_in_doubt_ = !found.has_catalogue;
+        is_in_doubt_ = !found.is_stored;
         if (content_.owner.own_id == 0) content_.owner.own_id = new_id;
         if (!found.damaged_catalogue.empty())
             succeed(folder_.save_torn(catalogue_name, found.damaged_catalogue));
@@ -152,7 +152,7 @@ private:
     std::uint64_t link_ = 0;
     std::uint64_t born_ = 0;
     bool may_append_ = false;  ///< only after a successful write of this run
-    bool is_in_doubt_ = false; ///< its last write has failed, or it does not exist
+    bool is_in_doubt_ = false; ///< its last write has failed, or a start has found it lacking
 };
 
 } // namespace joinery::gossip::detail::sets

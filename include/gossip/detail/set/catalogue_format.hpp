@@ -35,6 +35,7 @@ struct row {
     bool is_in_doubt : 1 = false;  ///< the record's last write has failed
     bool is_unwritten : 1 = false; ///< it goes with the catalogue's next write
     bool is_changed : 1 = false;   ///< it waits for poll_changed
+    bool was_opened : 1 = false;   ///< in this run
     crdt::replica_id self = {};    ///< of the last opening
 
     bool is_blank() const { return record == 0 && !is_erased; }
@@ -160,7 +161,7 @@ public:
                                                     [&](bytes_view body) { read_frame(body); });
         is_damaged_ = !has_end_ || scan.end == storage::detail::log_end::damaged;
         lost_bytes_ = stored.size() - scan.good_bytes;
-        if (is_damaged_) read_behind_damage(stored, scan.good_bytes);
+        if (is_damaged_) read_behind_damage(stored, scan.good_bytes, scan.link);
     }
 
     /// If not, lost_bytes() are those of a torn write.
@@ -168,16 +169,33 @@ public:
     std::size_t lost_bytes() const { return lost_bytes_; }
 
 private:
-    void read_behind_damage(bytes_view stored, std::size_t offset) {
-        storage::detail::frame_search search(stored, catalogue_log);
-        while ((offset = search.next_after(offset)) < stored.size()) {
-            using storage::detail::link_before;
-            while (const auto frame = search.good_frame(offset, link_before(stored, offset))) {
+    using frame_search = storage::detail::frame_search;
+
+    void read_behind_damage(bytes_view stored, std::size_t offset, std::uint64_t link) {
+        frame_search search(stored, catalogue_log);
+        while (offset < stored.size()) {
+            auto frame = search.good_frame(offset, link);
+            if (!frame) frame = search.frame_with_bad_link(offset, link);
+            if (frame) {
                 read_frame(frame->body);
                 lost_bytes_ -= frame->end - offset;
-                offset = frame->end;
             }
+            offset = frame ? frame->end : next_after(stored, offset, search);
+            if (offset == stored.size()) break;
+            link = frame ? frame->link : storage::detail::link_before(stored, offset);
         }
+    }
+    /// Where the frames go on behind a bad one. If its length is intact, frames within it are only
+    /// a part of a name, which any user may have chosen.
+    static std::size_t next_after(bytes_view stored, std::size_t bad, frame_search& search) {
+        const std::size_t next = search.next_after(bad);
+        const auto outer = storage::detail::log_frame::at(stored, bad);
+        if (!outer || outer->end <= next) return next;
+        if (outer->end != stored.size() && !search.good_frame(outer->end, outer->link)) return next;
+        // A damaged length can lead to a later frame by chance. The chain then reaches that too.
+        auto inner = search.good_frame(next, storage::detail::link_before(stored, next));
+        while (inner && inner->end < outer->end) inner = search.good_frame(inner->end, inner->link);
+        return inner ? next : outer->end;
     }
 
     void read_frame(bytes_view body) {

@@ -26,7 +26,8 @@ inline constexpr const char* catalogue_name = "catalogue";
 class inventory {
 public:
     catalogue_content content;
-    bool has_catalogue = false;
+    /// False if the catalogue is missing, or lacks marks that the content has.
+    bool is_stored = false;
     std::size_t lost_bytes = 0;
     std::vector<std::byte> damaged_catalogue; ///< as it is stored; empty without damage
 
@@ -48,14 +49,21 @@ public:
         std::erase_if(content.garbage,
                       [&](std::uint64_t each) { return !exists(each) && !torn.contains(each); });
         for (const std::uint64_t number : unlisted_records()) adopt(number);
-        for (auto& [name, each] : content.rows) {
-            if (each.record == 0) continue;
-            if (salvages || !exists(each.record)) each.is_writing = true;
-            if (has_lost_rows_) each.has_import = true; // a lost row may have said so
-        }
+        for (auto& [name, each] : content.rows)
+            if (each.record != 0) check(each);
     }
 
 private:
+    void check(row& listed) {
+        content.garbage.erase(listed.record);
+        if (has_lost_rows_) listed.has_import = true; // a lost row may have said so
+        // A record that was found missing has left the fingerprint 0, and may be back.
+        const bool may_differ = salvages_ || !exists(listed.record) || listed.fingerprint.zero();
+        if (!may_differ || listed.is_writing) return;
+        listed.is_writing = true;
+        is_stored = false;
+    }
+
     bool exists(std::uint64_t number) const { return std::ranges::binary_search(records_, number); }
     void require_salvage(const std::string& why) const {
         if (!salvages_)
@@ -64,7 +72,7 @@ private:
 
     void read_catalogue(const std::vector<std::string>& names) {
         const std::optional<storage::stored_record> stored = folder_.read(catalogue_name);
-        has_catalogue = stored.has_value();
+        is_stored = stored.has_value();
         if (!stored) {
             if (std::ranges::contains(names, document_log::record_name))
                 throw storage::store_failure(
@@ -95,9 +103,9 @@ private:
     void adopt(std::uint64_t number) {
         const std::string name = name_in(number);
         if (is_name(name)) {
-            row& its = content.rows[name];
-            if (!exists(its.record) && (!its.is_erased || has_lost_rows_)) {
-                its = {.record = number, .is_writing = true};
+            row& named = content.rows[name];
+            if (!exists(named.record) && (!named.is_erased || has_lost_rows_)) {
+                named = {.record = number, .is_writing = true};
                 return;
             }
         }

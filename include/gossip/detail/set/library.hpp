@@ -233,15 +233,17 @@ private:
         row& its = entry.second;
         store_core& store = document.store();
         const bool is_same = document.fingerprint() == its.fingerprint;
-        const bool is_salvaged = config_.setup.documents.salvages && store.torn_size() != 0;
-        if (is_salvaged || (its.is_in_doubt && !is_same)) store.compact();
-        lost_bytes_ += store.torn_size();
+        if (document.is_salvaged() || (its.is_in_doubt && !is_same)) store.compact();
+        if (!its.was_opened || document.is_salvaged()) lost_bytes_ += store.torn_size();
+        its.was_opened = true;
         if (is_same && its.self != crdt::replica_id{}) store.self() = its.self;
         if (its.is_erased) return document.mark_erased();
 
-        const bool had_updates = its.has_updates;
+        const row before = its;
         refresh(document, its);
-        if (is_same && its.has_updates == had_updates) return;
+        if (is_same && its.has_updates == before.has_updates &&
+            its.has_refused == before.has_refused)
+            return;
         catalogue_.store_later(entry);
         listener_.on_change({entry.first});
     }
@@ -259,7 +261,7 @@ private:
             if (its.is_writing && !its.is_in_doubt) {
                 catalogue_.store_later(entry);
                 its.is_writing = false;
-                if (catalogue_.unwritten_count() % max_unwritten == 0) catalogue_.write();
+                if (++cleared_marks_ % max_unwritten == 0) catalogue_.write();
             }
         } catch (const storage::store_failure&) { // NOLINT(bugprone-empty-catch): see is_writing
         }
@@ -284,6 +286,7 @@ private:
     document_cache cache_;
     std::deque<named_row*> changed_;
     std::size_t lost_bytes_;
+    std::size_t cleared_marks_ = 0;
 };
 
 } // namespace joinery::gossip::detail::sets

@@ -61,9 +61,16 @@ public:
         document_setup setup = config.setup.documents;
         setup.seed = seed;
         setup.stores_hash_key = true;
+        setup.salvages = false;
         sync_options options = config.options.sync;
         options.hash_key = name;
-        document->opened_ = config.type.open(place{document}, setup, options);
+        try {
+            document->opened_ = config.type.open(place{document}, setup, options);
+        } catch (const document_damaged&) {
+            if (!config.setup.documents.salvages) throw document->damage();
+            document->is_salvaged_ = setup.salvages = true;
+            document->opened_ = config.type.open(place{document}, setup, options);
+        }
         document->store().observe(document.get());
         return document;
     }
@@ -73,6 +80,8 @@ public:
     store_core& store() const { return *opened_.store; }
     const std::shared_ptr<store_core>& shared_store() const { return opened_.store; }
 
+    /// Whether its record was damaged when it opened.
+    bool is_salvaged() const { return is_salvaged_; }
     bool is_empty() const { return store().typed().is_empty(); }
     /// As a row has it.
     wire::digest fingerprint() {
@@ -132,6 +141,11 @@ private:
 
     // The record
 
+    document_damaged damage() const {
+        return document_damaged("the document's record " +
+                                record_folder::name_of(catalogue_->find(name_)->record) +
+                                " is damaged; document_set::salvage opens what is still readable");
+    }
     std::vector<storage::stored_record> read() {
         std::vector<storage::stored_record> found;
         const row* const its = catalogue_->find(name_);
@@ -234,6 +248,7 @@ private:
     link_id origin_ = no_link;
     bool is_merge_known_ = false; ///< the entry that is being stored changes nothing
     bool is_set_closed_ = false;
+    bool is_salvaged_ = false;
 };
 
 } // namespace joinery::gossip::detail::sets
