@@ -36,6 +36,10 @@ public:
     virtual std::string open(std::string_view associated, std::string_view sealed) = 0;
     /// Whether seal() would use the same key.
     virtual bool is_current(std::string_view sealed) = 0;
+    /// Whether both have one key. It may be false for a key that seal() would not use.
+    virtual bool has_same_key(std::string_view sealed, std::string_view other) {
+        return is_current(sealed) && is_current(other);
+    }
     /// Whether `text` is a file of keys, such as the one that this ring reads.
     virtual bool is_key_file(std::string_view /*text*/) { return false; }
 };
@@ -80,6 +84,11 @@ struct codec {
     /// Whether encode() would use the key that `stored` has.
     bool is_current(std::string_view stored) const {
         return keys ? keys->is_current(sealed_part(stored)) : sealed_part(stored).empty();
+    }
+    /// Whether both have one key, or none.
+    bool has_same_key(std::string_view stored, std::string_view other) const {
+        const std::string_view left = sealed_part(stored), right = sealed_part(other);
+        return keys ? keys->has_same_key(left, right) : left.empty() && right.empty();
     }
     /// False for old data, and for data that was neither compressed nor encrypted.
     static bool has_header(std::string_view stored) {

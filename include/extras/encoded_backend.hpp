@@ -3,6 +3,7 @@
 
 #include "../storage/any_backend.hpp"
 #include "codec.hpp"
+#include "detail/stores/key_note.hpp"
 #include "detail/stores/record_frames.hpp"
 
 #include <cstddef>
@@ -18,9 +19,10 @@ namespace joinery::extras {
 
 /// Compresses and encrypts the records of a backend.
 ///
-/// State      for each record, what its next frame follows.
+/// State      for each record, what its next frame follows; the key that all records have, if known.
 /// Invariant  read_all throws storage::store_failure, and changes nothing, unless it can decode
-///            every record. Then it rewrites those that are plain or have an old key.
+///            every record. Then it rewrites those that are plain or have an old key. So does
+///            record_names, unless a hidden record notes that all have the ring's first key.
 class encoded_backend {
 public:
     encoded_backend(storage::any_backend inner, codec how)
@@ -34,11 +36,36 @@ public:
     /// stay as they are, and take no append until they are replaced. A wrong key is no damage.
     std::vector<storage::stored_record> salvage_all() { return read(on_damage::salvage); }
 
+    /// These three need a storage::random_access_backend inside, and else throw store_failure.
+    std::vector<std::string> record_names() {
+        std::vector<std::string> names = inner_.record_names();
+        is_read_singly_ = true;
+        if (std::erase(names, storage::key_note_name) != 0) note_.read(inner_, codec_);
+        if (!note_.is_current(codec_)) move_to_first_key(names);
+        return names;
+    }
+    /// Does for one record what salvage_all does.
+    std::optional<storage::stored_record> read_one(const std::string& name) {
+        std::optional<storage::stored_record> found = inner_.read_one(name);
+        ends_.erase(name);
+        if (!found) return found;
+        auto& frames = ends_[name];
+        if (!found->readable) return found;
+        frames = decode(*found, on_damage::salvage);
+        if (frames && frames->is_stale) rewrite(*found);
+        return found;
+    }
+    void release(const std::string& name) {
+        inner_.release(name);
+        ends_.erase(name);
+    }
+
     std::vector<storage::store_result> perform(std::span<const storage::store_request> writes) {
         std::vector<storage::store_request> encoded;
         std::vector<detail::record_frames> next(writes.size());
         for (const auto& [id, what, name, bytes] : writes) {
             auto& frames = next[encoded.size()];
+            if (is_read_singly_ && what == kind::append && !ends_.contains(name)) read_one(name);
             const auto end = ends_.find(name);
             const bool follows = what == kind::append && end != ends_.end();
             if (follows && !end->second)
@@ -48,6 +75,8 @@ public:
                 {id, what == kind::append && !follows ? kind::replace : what, name, {}});
             if (what != kind::erase) encoded.back().bytes = frames.add(codec_, name, bytes);
         }
+        for (const auto& each : encoded)
+            if (each.what != kind::erase) note_.before_write(inner_, codec_, each.bytes);
         for (const auto& each : writes)
             if (each.what != kind::append) ends_[each.name].reset();
         auto results = inner_.perform(encoded);
@@ -66,11 +95,12 @@ private:
 
     std::vector<storage::stored_record> read(on_damage policy) {
         auto all = inner_.read_all();
+        const auto is_note = [](const auto& each) { return each.name == storage::key_note_name; };
+        if (std::erase_if(all, is_note) != 0) note_.found_unread();
         std::vector<storage::stored_record*> stale, whole, torn;
         for (auto& each : all) {
             auto& frames = ends_[each.name];
             if (!each.readable) continue;
-            expect_no_keys(each);
             frames = decode(each, policy);
             if (frames)
                 (frames->is_torn ? torn : frames->is_stale ? stale : whole).push_back(&each);
@@ -86,6 +116,7 @@ private:
     std::optional<detail::record_frames> decode(storage::stored_record& record,
                                                 on_damage policy) const {
         using detail::record_frames;
+        expect_no_keys(record);
         const bool salvages = policy == on_damage::salvage;
         if (salvages && record_frames::has_lost_marker(record) &&
             record_frames::salvage(codec_, record))
@@ -101,6 +132,36 @@ private:
         return frames;
     }
 
+    /// Holds one record in memory at a time.
+    void move_to_first_key(const std::vector<std::string>& names) {
+        detail::key_note next(codec_);
+        std::vector<std::string> stale;
+        for (const std::string& name : names) {
+            storage::stored_record record = read_readable(name);
+            if (!next.has_key_of(codec_, record)) stale.push_back(name);
+            decode(record, on_damage::salvage); // throws before anything has changed
+        }
+        note_.erase(inner_);
+        note_ = std::move(next);
+        for (const std::string& name : stale) {
+            storage::stored_record record = read_readable(name);
+            decode(record, on_damage::salvage);
+            record.is_damaged ? rewrite_damaged(record) : rewrite(record);
+            release(name);
+        }
+        note_.store(inner_);
+    }
+    /// A record that is passed over would be lost with its old key.
+    storage::stored_record read_readable(const std::string& name) {
+        std::optional<storage::stored_record> found = inner_.read_one(name);
+        inner_.release(name);
+        if (!found || !found->readable)
+            throw storage::store_failure("the record " + name +
+                                         " cannot be read, so it may have an old key: repair it, "
+                                         "or move it out of the folder");
+        return std::move(*found);
+    }
+
     /// Encrypting a ring with its own key would lose that key, and so all records.
     void expect_no_keys(const storage::stored_record& record) const {
         if (codec_.keys && codec_.keys->is_key_file(detail::text_view(record.bytes)))
@@ -110,16 +171,28 @@ private:
     }
     void rewrite(storage::stored_record& record) {
         const storage::store_request write{0, kind::replace, record.name, record.bytes};
-        const storage::store_result done = perform({&write, 1}).front();
-        if (!done.ok()) throw storage::store_failure("cannot rewrite a record: " + done.error);
-        record.born = done.born;
+        record.born = born_of(perform({&write, 1}).front());
+    }
+    void rewrite_damaged(storage::stored_record& record) {
+        const storage::store_request write{0, kind::replace, record.name,
+                                           detail::record_frames::still_damaged(codec_, record)};
+        note_.before_write(inner_, codec_, write.bytes);
+        record.born = born_of(inner_.perform({&write, 1}).front());
+    }
+    static std::uint64_t born_of(const storage::store_result& rewritten) {
+        if (rewritten.ok()) return rewritten.born;
+        throw storage::store_failure("cannot rewrite a record: " + rewritten.error);
     }
 
     storage::any_backend inner_;
     codec codec_;
     /// Nothing if a record cannot be read or has a bad end, or a replace or an erase has failed.
     std::map<std::string, std::optional<detail::record_frames>> ends_;
+    detail::key_note note_;
+    bool is_read_singly_ = false; ///< so a record may exist that `ends_` lacks
 };
+
+static_assert(storage::random_access_backend<encoded_backend>);
 
 /// For host_parts::wrap_backend and folder_options::wrap.
 inline auto encode_with(codec how) {

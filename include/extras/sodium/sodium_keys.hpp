@@ -80,6 +80,9 @@ public:
     bool is_current(std::string_view sealed) override {
         return sealed.substr(0, id_bytes) == first().id;
     }
+    bool has_same_key(std::string_view sealed, std::string_view other) override {
+        return sealed.substr(0, id_bytes) == other.substr(0, id_bytes);
+    }
     bool is_key_file(std::string_view text) override try {
         if (text.size() > max_file_bytes) return false;
         return std::ranges::any_of(parse(std::string(text), where_),

@@ -43,6 +43,42 @@ struct record_frames {
         return made;
     }
 
+    /// The encoded value of the first frame. Precondition: that frame is whole.
+    static std::string_view body_of(std::span<const std::byte> added) {
+        std::string_view frame = text_view(added);
+        if (frame.starts_with(storage::encoded_marker))
+            frame.remove_prefix(storage::encoded_marker.size());
+        return frame.substr(head, size_at(frame, 0) - head - tail);
+    }
+    /// Whether a stored record has whole frames, and each of them the key of this encoded value.
+    static bool has_only_key_of(const codec& how, std::span<const std::byte> stored,
+                                std::string_view value) {
+        const std::string_view all = text_view(stored);
+        if (!all.starts_with(storage::encoded_marker)) return false;
+        bool has_frame = false;
+        for (std::size_t at = storage::encoded_marker.size(); at < all.size();) {
+            const std::size_t size = size_at(all, at);
+            if (size > 0 && has_digest(all, at - link_size_at(at), at + size)) {
+                if (!how.has_same_key(all.substr(at + head, size - head - tail), value))
+                    return false;
+                has_frame = true;
+            }
+            at += std::max<std::size_t>(size, 1);
+        }
+        return has_frame;
+    }
+    /// Encodes a salvaged record anew, so that it stays damaged. The first frame has what was
+    /// readable. The second has all the former bytes, and a wrong digest.
+    static std::vector<std::byte> still_damaged(const codec& how,
+                                                const storage::stored_record& salvaged) {
+        record_frames frames;
+        std::vector<std::byte> all = frames.add(how, salvaged.name, salvaged.bytes);
+        const std::vector<std::byte> former = frames.add(how, salvaged.name, salvaged.undecoded);
+        all.insert(all.end(), former.begin(), former.end());
+        std::ranges::fill(std::span(all).last(tail), std::byte{0xff});
+        return all;
+    }
+
     /// Decodes in place. Throws storage::store_failure.
     void read(const codec& how, storage::stored_record& record) try {
         const std::string_view all = text_view(record.bytes);
@@ -94,7 +130,7 @@ struct record_frames {
         const std::string_view all = mended;
         std::vector<std::byte> plain;
         for (std::size_t at = first; at < all.size();) {
-            const std::size_t link_size = at < tail ? first : tail;
+            const std::size_t link_size = link_size_at(at);
             const std::size_t size = size_at(all, at);
             if (size > 0 && has_digest(all, at - link_size, at + size)) {
                 const std::string_view previous = all.substr(at - link_size, link_size);
@@ -128,6 +164,9 @@ private:
         const std::string_view marker = storage::encoded_marker;
         return all.size() >= marker.size() &&
                (all.substr(0, 4) == marker.substr(0, 4) || all.substr(4, 4) == marker.substr(4));
+    }
+    static std::size_t link_size_at(std::size_t at) {
+        return at < tail ? storage::encoded_marker.size() : tail;
     }
     static bool has_zeros_for_marker(std::string_view all) {
         return all.find_first_not_of('\0') >= storage::encoded_marker.size();
