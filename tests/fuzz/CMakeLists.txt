@@ -108,7 +108,7 @@ joinery_fuzz_target(decoders brief)
 joinery_fuzz_target(decoders ordered_tree)
 
 foreach(name receive repair transfer sweep files members recovery trace channel shard_node
-    checkpointer journal compression bundle stored_document)
+    checkpointer journal compression bundle stored_document set_folder)
   joinery_fuzz_target(engines ${name})
 endforeach()
 

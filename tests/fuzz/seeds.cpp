@@ -15,6 +15,7 @@
 #include <wire/json.hpp>
 
 #include "../golden/family.hpp"
+#include "../gossip/support/set_sample.hpp"
 #include "../gossip/support/stored_sample.hpp"
 #include "../stream/support/journal_keeper.hpp"
 #include "engines.hpp"
@@ -377,6 +378,26 @@ void write_stored_document(folder to) {
     }
 }
 
+// The bodies of a real set's frames: whole, with damage in each record, and without the catalogue.
+void write_set_folder(folder to) {
+    using frame = joinery::storage::detail::log_frame;
+    const auto records = stored_notes::sample_folder().records;
+    for (const int damage : {0, 20, 128, 250})
+        for (const bool has_catalogue : {true, false}) {
+            fuzz::bytes seed;
+            for (const auto& [name, record] : records) {
+                if (name == "catalogue" && !has_catalogue) continue;
+                fuzz::bytes bodies;
+                for (auto each = frame::at(record, 0); each; each = frame::at(record, each->end))
+                    append_part(bodies, each->body);
+                append_part(seed, std::as_bytes(std::span(name)));
+                seed.push_back(static_cast<std::byte>(damage));
+                append_part(seed, bodies);
+            }
+            to.add(seed);
+        }
+}
+
 } // namespace
 
 int main(int argc, char** argv) {
@@ -397,6 +418,7 @@ int main(int argc, char** argv) {
         write_transfer(folder(root / "transfer"));
         write_sync(folder(root / "sync_server"), folder(root / "sync_client"));
         write_stored_document(folder(root / "stored_document"));
+        write_set_folder(folder(root / "set_folder"));
         write_members(folder(root / "members"));
         folder(root / "recovery").add({std::byte{1}, std::byte{1}, std::byte{0}, std::byte{4}});
         write_shards(folder(root / "shard_node"));

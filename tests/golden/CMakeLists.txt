@@ -18,7 +18,7 @@ add_executable(joinery_golden_write write.cpp)
 target_link_libraries(joinery_golden_write PRIVATE joinery_golden joinery_dev)
 
 add_executable(joinery_golden_tests golden_test.cpp attack_test.cpp stored_document_test.cpp
-  sync_test.cpp set_link_test.cpp)
+  sync_test.cpp set_link_test.cpp document_set_test.cpp)
 target_link_libraries(joinery_golden_tests PRIVATE
   joinery_golden joinery_test_main joinery_dev)
 joinery_precompile(joinery_golden_write joinery_golden_tests)
@@ -27,6 +27,7 @@ target_compile_options(joinery_golden PRIVATE ${joinery_ci_ubsan})
 target_compile_options(joinery_golden_tests PRIVATE ${joinery_ci_ubsan})
 joinery_file_test(golden.golden joinery_golden_tests golden_test.cpp)
 joinery_file_test(golden.attack joinery_golden_tests attack_test.cpp)
+joinery_file_test(golden.document_set joinery_golden_tests document_set_test.cpp)
 joinery_file_test(golden.stored_document joinery_golden_tests stored_document_test.cpp)
 joinery_file_test(golden.sync joinery_golden_tests sync_test.cpp)
 joinery_file_test(golden.set_link joinery_golden_tests set_link_test.cpp)

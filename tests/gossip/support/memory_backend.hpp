@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <map>
+#include <optional>
 #include <span>
 #include <string>
 #include <vector>
@@ -29,6 +30,16 @@ struct memory_backend {
         for (const auto& [name, bytes] : place->records) all.push_back({name, bytes});
         return all;
     }
+    std::vector<std::string> record_names() const {
+        std::vector<std::string> names;
+        for (const auto& [name, bytes] : place->records) names.push_back(name);
+        return names;
+    }
+    std::optional<joinery::storage::stored_record> read_one(const std::string& name) const {
+        if (!place->records.contains(name)) return std::nullopt;
+        return joinery::storage::stored_record{name, place->records.at(name)};
+    }
+    void release(const std::string& /*name*/) const {}
     std::vector<joinery::storage::store_result> perform(std::span<const request> writes) const {
         std::vector<joinery::storage::store_result> results;
         for (const request& each : writes) {
@@ -40,6 +51,10 @@ struct memory_backend {
 
 private:
     void apply(const request& write) const {
+        if (write.what == request::kind::erase) {
+            place->records.erase(write.name);
+            return;
+        }
         const bool is_append = write.what == request::kind::append;
         std::vector<std::byte> next;
         if (const auto at = place->records.find(write.name);
