@@ -52,12 +52,10 @@ std::optional<app_set> try_to_start(memory_place& place, bool salvages, std::uin
     return std::nullopt;
 }
 
-/// Null for a document of another type, name or release.
-app_set::handle try_to_open(app_set& set, const std::string& name, bool may_be_damaged) {
+/// Null for a damaged document, and for one of another type, name or release.
+app_set::handle try_to_open(app_set& set, const std::string& name) {
     try {
         return set.open(name);
-    } catch (const gossip::document_damaged&) {
-        require(may_be_damaged, "a salvage repairs each document");
     } catch (const storage::store_failure&) {
     } catch (const wire::decode_error&) {}
     return nullptr;
@@ -80,37 +78,34 @@ void check_keeps_records(const memory_place& before, const memory_place& after) 
     }
 }
 
-void use(const memory_place& given, bool salvages) {
+void use(const memory_place& given, bool salvages, std::uint64_t seed) {
     memory_place place = given;
-    std::optional<app_set> set = try_to_start(place, salvages, 0xf022'0001);
+    std::optional<app_set> set = try_to_start(place, salvages, seed);
     if (!set) return;
     check_keeps_records(given, place);
 
     std::vector<std::string> names = set->names();
-    names.emplace_back("a new document");
-    std::string written;
-    for (const std::string& name : names) {
-        const app_set::handle document = try_to_open(*set, name, !salvages);
-        if (!document || !written.empty() || set->status(name) == gossip::document_status::erased)
-            continue;
-        put(*document, "written");
-        written = name;
-    }
+    if (set->status("new") == gossip::document_status::absent) names.emplace_back("new");
+    std::erase_if(names, [&](const std::string& name) { return !try_to_open(*set, name); });
+    if (!names.empty()) put(*set->open(names.front()), "written");
 
     memory_place crashed = place;
-    std::optional<app_set> again = try_to_start(crashed, false, 0xf022'0002);
-    require(again.has_value(), "a folder that has opened does so again");
+    std::optional<app_set> again = try_to_start(crashed, false, seed + 1);
+    require(again.has_value(), "a folder that has opened does so again, without a salvage");
     for (const std::string& name : names) {
-        const app_set::handle document = try_to_open(*again, name, !salvages);
-        if (name == written)
-            require(document && document->state().notes.contains("written"), "a write is durable");
+        const app_set::handle document = try_to_open(*again, name);
+        require(document != nullptr, "so does each document");
+        require(name != names.front() || document->state().notes.contains("written"),
+                "a write is durable");
     }
 }
 
 void run(const std::uint8_t* data, std::size_t size) {
-    const memory_place folder = folder_of(fuzz::source(std::as_bytes(std::span(data, size))));
-    use(folder, false);
-    use(folder, true);
+    const fuzz::view input = std::as_bytes(std::span(data, size));
+    const memory_place folder = folder_of(fuzz::source(input));
+    const std::uint64_t seed = wire::content_hash64(input); // so no input can foresee a draw
+    use(folder, false, seed);
+    use(folder, true, seed);
 }
 
 const fuzz::target target("set_folder", run);

@@ -87,6 +87,15 @@ TEST_CASE("set: starting, opening and closing write nothing (rule S1)") {
     CHECK(phone.disk.counts().write_errors == 0);
 }
 
+TEST_CASE("set: a new record replaces no other, even if a seed repeats") {
+    node phone(1);
+    phone.put("a", "milk");
+    --phone.seed;
+    phone.restart();
+    phone.put("b", "tea");
+    CHECK(phone.keys("a") == strings{"milk"});
+}
+
 TEST_CASE("set: the folder of a single document is refused, and stays as it is") {
     node phone(1);
     phone.set.reset();

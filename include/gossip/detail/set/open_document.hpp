@@ -175,7 +175,7 @@ private:
         row& its = entry.second;
         if (its.record == 0) { // a start finds a new record even without its row
             catalogue_->store_later(entry);
-            its.record = store().draw() | 1U;
+            its.record = unused_number();
             its.is_writing = true;
         }
         if (!its.is_writing || (for_import && !its.has_import)) {
@@ -186,6 +186,13 @@ private:
         }
         catalogue_->resolve_doubt();
         return its;
+    }
+
+    /// A test_seed that is used twice draws the numbers of existing records.
+    std::uint64_t unused_number() {
+        for (;;)
+            if (const std::uint64_t number = store().draw() | 1U; !catalogue_->folder().has(number))
+                return number;
     }
 
     // Writes of peers

@@ -71,6 +71,7 @@ public:
         if (found && storage::is_encoded(*found)) throw no_codec();
         return found;
     }
+    bool has(std::uint64_t number) { return read_any_bytes(name_of(number)).has_value(); }
     void release(std::uint64_t number) { backend_.release(name_of(number)); }
 
     storage::store_result write(act what, std::string name, std::vector<std::byte> bytes) {
