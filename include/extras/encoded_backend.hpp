@@ -36,7 +36,7 @@ public:
     /// stay as they are, and take no append until they are replaced. A wrong key is no damage.
     std::vector<storage::stored_record> salvage_all() { return read(on_damage::salvage); }
 
-    /// These three need a storage::random_access_backend inside, and else throw store_failure.
+    /// These four need a storage::random_access_backend inside, and else throw store_failure.
     std::vector<std::string> record_names() {
         std::vector<std::string> names = inner_.record_names();
         is_read_singly_ = true;
@@ -46,14 +46,10 @@ public:
     }
     /// Does for one record what salvage_all does.
     std::optional<storage::stored_record> read_one(const std::string& name) {
-        std::optional<storage::stored_record> found = inner_.read_one(name);
-        ends_.erase(name);
-        if (!found) return found;
-        auto& frames = ends_[name];
-        if (!found->readable) return found;
-        frames = decode(*found, on_damage::salvage);
-        if (frames && frames->is_stale) rewrite(*found);
-        return found;
+        return decoded(name, inner_.read_one(name));
+    }
+    std::optional<storage::stored_record> read_durable(const std::string& name) {
+        return decoded(name, inner_.read_durable(name));
     }
     void release(const std::string& name) {
         inner_.release(name);
@@ -160,6 +156,17 @@ private:
                                          " cannot be read, so it may have an old key: repair it, "
                                          "or move it out of the folder");
         return std::move(*found);
+    }
+
+    std::optional<storage::stored_record> decoded(const std::string& name,
+                                                  std::optional<storage::stored_record> found) {
+        ends_.erase(name);
+        if (!found) return found;
+        auto& frames = ends_[name];
+        if (!found->readable) return found;
+        frames = decode(*found, on_damage::salvage);
+        if (frames && frames->is_stale) rewrite(*found);
+        return found;
     }
 
     /// Encrypting a ring with its own key would lose that key, and so all records.

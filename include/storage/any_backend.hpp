@@ -37,9 +37,12 @@ public:
     bool is_locked() const { return held().is_locked(); }
     bool syncs_names() const { return held().syncs_names(); }
 
-    /// These three throw store_failure unless it holds a random_access_backend.
+    /// These four throw store_failure unless it holds a random_access_backend.
     std::vector<std::string> record_names() { return held().record_names(); }
     std::optional<stored_record> read_one(const std::string& name) { return held().read_one(name); }
+    std::optional<stored_record> read_durable(const std::string& name) {
+        return held().read_durable(name);
+    }
     void release(const std::string& name) { held().release(name); }
 
 private:
@@ -52,6 +55,7 @@ private:
         virtual bool syncs_names() const = 0;
         virtual std::vector<std::string> record_names() = 0;
         virtual std::optional<stored_record> read_one(const std::string& name) = 0;
+        virtual std::optional<stored_record> read_durable(const std::string& name) = 0;
         virtual void release(const std::string& name) = 0;
     };
     template <class Backend>
@@ -82,6 +86,10 @@ private:
         std::optional<stored_record> read_one([[maybe_unused]] const std::string& name) override {
             if constexpr (random_access_backend<Backend>) return its.read_one(name);
             refuse_random_access();
+        }
+        std::optional<stored_record> read_durable(const std::string& name) override {
+            if constexpr (requires { its.read_durable(name); }) return its.read_durable(name);
+            return read_one(name);
         }
         void release([[maybe_unused]] const std::string& name) override {
             if constexpr (random_access_backend<Backend>) return its.release(name);

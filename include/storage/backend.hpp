@@ -59,6 +59,8 @@ concept backend = requires(B& place, std::span<const store_request> writes) {
 ///     read_one      a record as salvage_all would list it, at any time; nothing if there is none
 ///     release       says that the next write of a record, if any, is no append. So the backend
 ///                   may forget what it keeps in memory about that record.
+///
+/// It may also have read_durable, a cheaper read_one for a record whose last write has succeeded.
 template <class B>
 concept random_access_backend = backend<B> && requires(B& place, const std::string& name) {
     { place.record_names() } -> std::same_as<std::vector<std::string>>;

@@ -60,6 +60,7 @@ struct counting_backend : storage::file_backend {
         ++*reads;
         return storage::file_backend::read_one(name);
     }
+    auto read_durable(const std::string& name) { return read_one(name); }
 };
 
 /// A real folder, and a file of keys that is read at each use.
