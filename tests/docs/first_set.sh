@@ -30,7 +30,7 @@ $ ./notes laptop anna
 this folder belongs to another user; give each one a folder
 exit 1
 $ ./notes phone anna write users/anna/diary sun
-the document was erased or forgotten
+the document was erased
 exit 1
 $ ./notes phone anna
 shared/shopping (saved): milk'

@@ -106,7 +106,6 @@ TEST_CASE("set: a closed document keeps its replica id while its record stays (r
     open_others(phone);
 
     SUBCASE("a restored record") { write_record(phone, record, older); }
-    SUBCASE("a deleted record") { delete_record(phone, record); }
     SUBCASE("a forget") { phone->forget("a"); }
     SUBCASE("a restart") { phone.restart(); }
     SUBCASE("a failed write") {
@@ -125,21 +124,20 @@ TEST_CASE("set: an old handle can be read, and refuses writes (rule S7)") {
     const note milk = phone.put("a", "milk");
     const note tea = phone.put("b", "tea");
     const note_set::handle old = phone->open("a");
-    const auto check_refuses = [&]<class Failure>(const Failure&) {
+    const auto check_refuses = [&]<class Failure>(const Failure& expected) {
         const record_map before = records_of(phone);
-        CHECK_THROWS_AS(write_into(old), Failure);
+        CHECK_THROWS_WITH_AS(write_into(old), doctest::Contains(expected.what()), Failure);
         CHECK_THROWS_AS(old->merge(tea), Failure);
         CHECK(old->state() == milk);
         CHECK(records_of(phone) == before);
     };
-    const gossip::document_erased as_erased("");
+    const gossip::document_erased as_erased("was erased");
 
     SUBCASE("after an erasure") {
         phone->erase("a");
         check_refuses(as_erased);
         CHECK(phone.state("a") == note{});
         CHECK_THROWS_AS(write_into(phone->open("a")), gossip::document_erased);
-        phone->forget("a");
         phone.restart();
         CHECK(phone->status("a") == erased);
         check_refuses(as_erased);
@@ -148,14 +146,37 @@ TEST_CASE("set: an old handle can be read, and refuses writes (rule S7)") {
         phone->forget("a");
         CHECK(phone->status("a") == absent);
         phone.put("a", "rice");
-        check_refuses(as_erased);
+        check_refuses(gossip::document_erased("was forgotten"));
         CHECK(phone.keys("a") == strings{"rice"});
     }
     SUBCASE("after the set's end") {
         phone.restart();
-        check_refuses(storage::store_failure(""));
+        check_refuses(storage::store_failure("set is closed"));
         CHECK(phone.state("a") == milk);
     }
+}
+
+TEST_CASE("set: a forget takes back an erasure only while it is unsent") {
+    node phone(1), server(2);
+    const auto sync = [&] {
+        connection line(phone, server);
+        rest(line);
+    };
+    for (const char* name : {"taken back", "confirmed", "by the server"}) phone.put(name, "milk");
+    phone->erase("confirmed");
+    sync();
+    phone->erase("taken back");
+    server->erase("by the server");
+    for (const char* name : {"taken back", "confirmed"}) phone->forget(name);
+    server->forget("by the server");
+    phone.restart();
+    CHECK(phone->unsent().empty());
+    CHECK(phone->status("taken back") == absent);
+    CHECK(phone->status("confirmed") == erased);
+
+    sync();
+    CHECK(phone.keys("taken back") == strings{"milk"});
+    CHECK(phone->status("by the server") == erased);
 }
 
 TEST_CASE("set: a watch may erase its document, or end the set") {

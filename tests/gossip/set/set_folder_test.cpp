@@ -153,23 +153,55 @@ struct saved_set {
         phone.set.reset();
         newer = records_of(phone).at(record);
     }
+    void salvage() {
+        phone.set.reset();
+        phone.set = note_set::salvage(phone.backend(), gossip::test_seed{++phone.seed});
+    }
     void sync() {
         connection line(phone, server);
         rest(line);
     }
 };
 
-TEST_CASE_FIXTURE(saved_set, "set: a document whose record is deleted is downloaded again") {
+TEST_CASE_FIXTURE(saved_set, "set: a deleted record is damage, until a salvage or a forget") {
     delete_record(phone, record);
+    phone.start();
+    phone.put("b", "rice");
+    phone.restart();
+    CHECK_THROWS_WITH_AS(phone->open("a"), Contains("or missing"), gossip::document_damaged);
+    {
+        connection line(phone, server);
+        rest(line);
+        CHECK(line.client_end.problems().contains("a"));
+        CHECK(phone->status("b") == saved);
+    }
+    SUBCASE("forget") { phone->forget("a"); }
+    SUBCASE("salvage") {
+        salvage();
+        CHECK(phone.inside().salvaged_names() == strings{"a"});
+    }
+    phone.crash();
     phone.start();
     CHECK(phone->status("a") == absent);
     sync();
     CHECK(phone.keys("a") == strings{"milk", "tea"});
 }
 
-TEST_CASE_FIXTURE(saved_set, "set: a write after a record was deleted is marked (rule S3)") {
+TEST_CASE_FIXTURE(saved_set, "set: a server does not serve a deleted record as absent") {
+    const std::string lost = record_of(server, "a");
+    server.set.reset();
+    delete_record(server, lost);
+    server.start();
+    node tablet(3);
+    connection line(tablet, server);
+    rest(line);
+    CHECK(line.client_end.problems().contains("a"));
+}
+
+TEST_CASE_FIXTURE(saved_set, "set: a write to a record that is back is marked (rule S3)") {
     delete_record(phone, record);
     phone.start();
+    write_record(phone, record, newer);
     phone.put("a", "rice");
     phone.crash();
     phone.start();
@@ -178,13 +210,19 @@ TEST_CASE_FIXTURE(saved_set, "set: a write after a record was deleted is marked 
     CHECK(server.keys("a") == strings{"milk", "rice", "tea"});
 }
 
-TEST_CASE_FIXTURE(saved_set, "set: a record that was missing at a start is found when it is back") {
+TEST_CASE_FIXTURE(saved_set, "set: a record that a salvage has missed is found when it is back") {
     delete_record(phone, record);
-    phone.start();
+    salvage();
     phone.set.reset();
     write_record(phone, record, newer);
     phone.start();
     CHECK(phone->names() == strings{"a"});
+}
+
+TEST_CASE_FIXTURE(saved_set, "set: opening a document that was closed in order needs no sync") {
+    phone.start();
+    phone.disk.faults.sync_errors = 1000;
+    CHECK(phone.keys("a") == strings{"milk", "tea"});
 }
 
 TEST_CASE_FIXTURE(saved_set, "set: opening a restored record corrects its row (rule S5)") {
@@ -224,7 +262,6 @@ TEST_CASE("set: nothing is erased or overwritten because a read has failed") {
     phone.crash();
     const testing::disk crashed = phone.disk;
 
-    phone.disk.faults.read_errors = 250;
     for (int run = 0; run < 60; ++run) {
         phone.disk.roll_back(crashed);
         phone.disk.faults.read_errors = 250;

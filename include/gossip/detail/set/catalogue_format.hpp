@@ -38,6 +38,8 @@ struct row {
     bool was_opened : 1 = false;   ///< in this run
     crdt::replica_id self = {};    ///< of the last opening
 
+    /// Whether the record's last write is known to have succeeded.
+    bool is_durable() const { return !is_writing && !is_in_doubt; }
     bool is_blank() const { return record == 0 && !is_erased; }
     /// Whether it has changes of its own that no server is known to have.
     bool has_unsent() const { return has_updates || has_import; }

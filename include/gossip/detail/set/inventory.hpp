@@ -57,7 +57,7 @@ private:
     void check(row& listed) {
         content.garbage.erase(listed.record);
         if (has_lost_rows_) listed.has_import = true; // a lost row may have said so
-        // A record that was found missing has left the fingerprint 0, and may be back.
+        // A salvage leaves the fingerprint 0 for a missing record, which may be back.
         const bool may_differ = salvages_ || !exists(listed.record) || listed.fingerprint.zero();
         if (!may_differ || listed.is_writing) return;
         listed.is_writing = true;

@@ -58,7 +58,7 @@ public:
             if (catalogue_.unwritten_count() != 0) catalogue_.write();
         } catch (const std::exception&) { // NOLINT(bugprone-empty-catch): the rows keep their marks
         }
-        cache_.for_each_under("", [](open_document& each) { each.mark_closed(); });
+        cache_.for_each_under("", [](open_document& each) { each.end_writes(ending::set_closed); });
     }
 
     std::uint64_t draw() { return random_.next(); }
@@ -67,6 +67,8 @@ public:
     /// Of the catalogue, and of the documents that have been opened.
     std::size_t lost_bytes() const { return lost_bytes_; }
 
+    /// The documents whose records a salvage has found damaged or missing.
+    const std::vector<std::string>& salvaged_names() const { return salvaged_; }
     std::vector<std::string> stray_records() const {
         std::vector<std::string> names;
         for (const std::uint64_t number : catalogue_.content().strays)
@@ -181,8 +183,12 @@ public:
         catalogue_.store(catalogue_.at(name), {.is_erased = true});
         note_changed(name);
     }
-    /// Drops the copy, and never an erasure.
-    void forget(std::string_view name) { is_erased(name) ? erase(name) : clear(name); }
+    /// Drops the copy, and an erasure that no server has confirmed.
+    void forget(std::string_view name) {
+        const bool stays_erased =
+            is_erased(name) && (!catalogue_.find(name)->is_erasure_unsent || is_only_server());
+        stays_erased ? erase(name) : clear(name);
+    }
     /// Makes the name absent, also if it is erased.
     void clear(std::string_view name) {
         const row* const its = catalogue_.find(name);
@@ -206,8 +212,16 @@ public:
     }
 
 private:
+    using ending = open_document::ending;
+
     /// A start after a crash opens at most so many documents that were closed.
     static constexpr std::size_t max_unwritten = 256;
+
+    /// Nobody confirms the erasures of such a set, and its devices may have them already.
+    bool is_only_server() const {
+        const account& owner = catalogue_.content().owner;
+        return !owner.has_user && (!owner.servers.empty() || config_.options.sync.server_id != 0);
+    }
 
     std::vector<std::string> names_where(std::string_view folder,
                                          containers::function_ref<bool(const std::string&)> holds) {
@@ -235,9 +249,10 @@ private:
         const bool is_same = document.fingerprint() == its.fingerprint;
         if (document.is_salvaged() || (its.is_in_doubt && !is_same)) store.compact();
         if (!its.was_opened || document.is_salvaged()) lost_bytes_ += store.torn_size();
+        if (document.is_salvaged()) salvaged_.push_back(entry.first);
         its.was_opened = true;
         if (is_same && its.self != crdt::replica_id{}) store.self() = its.self;
-        if (its.is_erased) return document.mark_erased();
+        if (its.is_erased) return document.end_writes(ending::erased);
 
         const row before = its;
         refresh(document, its);
@@ -273,7 +288,7 @@ private:
         named_row& entry = catalogue_.at(name);
         catalogue_.store(entry, next);
         if (open_document* const document = cache_.find(entry.first)) {
-            document->mark_erased();
+            document->end_writes(next.is_erased ? ending::erased : ending::forgotten);
             cache_.remove(entry.first);
         }
         listener_.on_change({entry.first, document_change::kind::replaced, origin});
@@ -285,6 +300,7 @@ private:
     catalogue catalogue_;
     document_cache cache_;
     std::deque<named_row*> changed_;
+    std::vector<std::string> salvaged_;
     std::size_t lost_bytes_;
     std::size_t cleared_marks_ = 0;
 };

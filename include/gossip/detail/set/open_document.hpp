@@ -31,6 +31,9 @@ using write_check =
 ///            here calls a watch, since that could do anything to the set.
 class open_document final : store_observer {
 public:
+    /// Why a document takes no more writes.
+    enum class ending : std::uint8_t { erased, forgotten, set_closed };
+
     /// Lets all that is stored meanwhile count as the doing of a link.
     class acting_for {
     public:
@@ -80,7 +83,7 @@ public:
     store_core& store() const { return *opened_.store; }
     const std::shared_ptr<store_core>& shared_store() const { return opened_.store; }
 
-    /// Whether its record was damaged when it opened.
+    /// Whether its record was damaged or missing when it opened.
     bool is_salvaged() const { return is_salvaged_; }
     bool is_empty() const { return store().typed().is_empty(); }
     /// As a row has it.
@@ -103,10 +106,9 @@ public:
 
     /// False once it takes no more writes.
     bool is_writable() const { return catalogue_ != nullptr; }
-    void mark_erased() { catalogue_ = nullptr; }
-    void mark_closed() {
-        catalogue_ = nullptr;
-        is_set_closed_ = true;
+    /// The first reason counts.
+    void end_writes(ending why) {
+        if (std::exchange(catalogue_, nullptr) != nullptr) ending_ = why;
     }
 
     /// Stores and merges a peer's delta.
@@ -144,15 +146,19 @@ private:
     document_damaged damage() const {
         return document_damaged("the document's record " +
                                 record_folder::name_of(catalogue_->find(name_)->record) +
-                                " is damaged; document_set::salvage opens what is still readable");
+                                " is damaged or missing; document_set::salvage opens what is still "
+                                "readable, and document_set::forget drops this copy");
     }
     std::vector<storage::stored_record> read() {
         std::vector<storage::stored_record> found;
         const row* const its = catalogue_->find(name_);
         if (its == nullptr || its->record == 0) return found;
-        if (auto stored = catalogue_->folder().read(record_folder::name_of(its->record))) {
+        const std::string record = record_folder::name_of(its->record);
+        if (auto stored = catalogue_->folder().read(record, its->is_durable())) {
             stored->name = document_log::record_name;
             found.push_back(std::move(*stored));
+        } else if (!its->fingerprint.zero() && !is_salvaged_) {
+            throw damage();
         }
         return found;
     }
@@ -169,8 +175,7 @@ private:
         return result;
     }
     row& marked_row(bool for_import) {
-        if (is_set_closed_) throw storage::store_failure("the document's set is closed");
-        if (!is_writable()) throw document_erased("the document was erased or forgotten");
+        if (!is_writable()) refuse_write();
         named_row& entry = catalogue_->at(name_);
         row& its = entry.second;
         if (its.record == 0) { // a start finds a new record even without its row
@@ -188,6 +193,12 @@ private:
         return its;
     }
 
+    [[noreturn]] void refuse_write() const {
+        if (ending_ == ending::erased) throw document_erased("the document was erased");
+        if (ending_ == ending::forgotten)
+            throw document_erased("this copy of the document was forgotten; open it again");
+        throw storage::store_failure("the document's set is closed");
+    }
     /// A test_seed that is used twice draws the numbers of existing records.
     std::uint64_t unused_number() {
         for (;;)
@@ -254,7 +265,7 @@ private:
     std::optional<wire::digest> fingerprint_; ///< until the next write
     link_id origin_ = no_link;
     bool is_merge_known_ = false; ///< the entry that is being stored changes nothing
-    bool is_set_closed_ = false;
+    ending ending_ = ending::erased;
     bool is_salvaged_ = false;
 };
 

@@ -65,9 +65,10 @@ public:
         if (std::ranges::contains(all, storage::key_note_name)) throw no_codec();
         return all;
     }
-    /// Throws store_failure if the record exists and its bytes cannot be had.
-    std::optional<storage::stored_record> read(const std::string& name) {
-        std::optional<storage::stored_record> found = read_any_bytes(name);
+    /// Throws store_failure if the record exists and its bytes cannot be had. With `is_durable`,
+    /// its last write is known to have succeeded.
+    std::optional<storage::stored_record> read(const std::string& name, bool is_durable = false) {
+        std::optional<storage::stored_record> found = read_any_bytes(name, is_durable);
         if (found && storage::is_encoded(*found)) throw no_codec();
         return found;
     }
@@ -105,8 +106,10 @@ private:
                                       "codec (extras::encoded_backend)");
     }
     /// The copy of a damaged record may be encoded, even behind a codec.
-    std::optional<storage::stored_record> read_any_bytes(const std::string& name) {
-        auto found = as_store_call([&] { return backend_.read_one(name); });
+    std::optional<storage::stored_record> read_any_bytes(const std::string& name,
+                                                         bool is_durable = false) {
+        auto found = as_store_call(
+            [&] { return is_durable ? backend_.read_durable(name) : backend_.read_one(name); });
         backend_.release(name); // the first write after a read is no append
         if (found && !found->readable)
             throw storage::store_failure("the record " + name + " cannot be read");
