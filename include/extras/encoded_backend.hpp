@@ -19,7 +19,7 @@ namespace joinery::extras {
 
 /// Compresses and encrypts the records of a backend.
 ///
-/// State      for each record, what its next frame follows; the key that all records have, if known.
+/// State      for each record, what its next frame follows; the key of all records, if known.
 /// Invariant  read_all throws storage::store_failure, and changes nothing, unless it can decode
 ///            every record. Then it rewrites those that are plain or have an old key. So does
 ///            record_names, unless a hidden record notes that all have the ring's first key.
