@@ -48,6 +48,14 @@ foreach(option -O2 -O3)
   add_dependencies(joinery_bench_apps ${program})
 endforeach()
 
+# The workloads of sets of documents.
+add_executable(joinery_bench_sets EXCLUDE_FROM_ALL
+  drivers/joinery/main.cpp drivers/sets/workloads.cpp)
+target_link_libraries(joinery_bench_sets PRIVATE joinery::joinery joinery_dev)
+target_compile_options(joinery_bench_sets PRIVATE -O2)
+target_compile_definitions(joinery_bench_sets PRIVATE NDEBUG)
+add_dependencies(joinery_bench_merkle joinery_bench_sets)
+
 # release_headers(<variable> <version> <commit>): empty unless the checkout has its history.
 function(release_headers variable version commit)
   set(release "${CMAKE_CURRENT_BINARY_DIR}/${version}")

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "anchors.hpp"
 #include "measure.hpp"
+#include "merkle/document_sets.hpp"
 #include "merkle/negentropy.hpp"
 #include "merkle/stored.hpp"
 #include "merkle/sync.hpp"
@@ -427,6 +428,7 @@ int main(int count, char** words) {
     for (const int size : {100'000, 1'000'000}) bench::two_party::add_rows(rows, size);
     for (const int size : {10'000, 100'000}) bench::stored::add_sync_rows(rows, size);
     for (const int size : {100'000, 1'000'000}) bench::stored::add_time_rows(rows, size);
+    bench::document_sets::add_rows(rows);
     if (how.rows.only.empty()) field_lines();
     return rows.finish();
 }

@@ -47,7 +47,16 @@ public:
         add(name, "x", ratio, to);
     }
 
-    /// The CPU time of all calls.
+    /// The instructions of one call beyond those of another.
+    void count_beyond(const std::string& name, const phase& work, const phase& other,
+                      const aim& to) {
+        if (!is_wanted(name)) return;
+        std::vector<double> more = instructions(work);
+        if (!more.empty()) more.front() -= instructions(other).at(0);
+        add(name, "", more, to);
+    }
+
+    /// The CPU time of all calls, unless the driver has measured another time.
     void time(const std::string& name, const phase& work) {
         if (!is_wanted(name)) return;
         std::vector<double> rounds;
@@ -70,8 +79,10 @@ public:
 
     /// A figure that a driver prints, and that is the same in every run.
     void figure(const std::string& name, const std::string& unit, const drivers::side& side,
-                const std::string& printed) {
-        if (is_wanted(name)) add(name, unit, {timed_run(side, 0).at(printed)}, {});
+                const std::string& printed, const std::optional<aim>& to = {}) {
+        if (!is_wanted(name)) return;
+        if (!side.is_built()) return add(name, unit, {}, to);
+        add(name, unit, {timed_run(side, 0).at(printed)}, to);
     }
 
 private:
@@ -94,8 +105,13 @@ private:
         if (!has_valgrind_ || !work.side.is_built()) return {};
         const auto& [measured, counts] = counted_run(work.side);
         if (!measured.contains(work.name)) return {};
-        const auto index = static_cast<std::size_t>(measured.at("phase-" + work.name));
-        return {counts.at(index) / measured.at("calls-" + work.name)};
+        const auto first = static_cast<std::size_t>(measured.at("phase-" + work.name));
+        const std::size_t period = measured.contains("period")
+                                       ? static_cast<std::size_t>(measured.at("period"))
+                                       : counts.size();
+        double total = counts.at(first);
+        for (std::size_t i = first + period; i < counts.size(); i += period) total += counts[i];
+        return {total / measured.at("calls-" + work.name)};
     }
 
     double milliseconds(const phase& work, int round) {

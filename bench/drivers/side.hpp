@@ -53,6 +53,7 @@ inline const peer loro{"Loro", "loro"};
 inline const peer hash_map{"a hash map", "hash-map"};
 inline const peer diamond_types{"diamond-types", "diamond-types"};
 inline const peer negentropy{"negentropy", "negentropy"};
+inline const peer automerge_repo{"automerge-repo", "automerge-repo.mjs"};
 
 inline std::string line_of(const words& command) {
     std::string line;
