@@ -53,9 +53,13 @@ BUGS: dict[str, list[Edit]] = {
     "D11_any_end_marks_as_sent": instead(
         "leftover_sender", "is_comparison_whole_ && has_read_all_ && !is_cut_short_", "true"
     ),
-    "D12_session_survives_a_discard": [("store_core", "++generation_; reload();", "if (!BUG) @")],
+    "D12_session_survives_a_discard": [
+        ("store_core", "++generation_; if (observer_", "if (!BUG) @")
+    ],
     "D13_torn_write_is_damage": instead(
-        "record", "scan.end == storage::detail::log_end::damaged", "scan.good_bytes != stored.size()"
+        "record",
+        "scan.end == storage::detail::log_end::damaged",
+        "scan.good_bytes != stored.size()",
     ),
     "D17_named_id_not_stored": unless(
         "store_core", "append(document_entry::of_servers(record().token(), encoded(next)),"
