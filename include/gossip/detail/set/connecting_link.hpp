@@ -164,7 +164,7 @@ private:
             return;
         }
         auto begun = std::make_unique<job>(documents(), id_, name, wanted);
-        begun->start(wanted == task::push && !comparison_ && !problems().contains(name));
+        begun->start(wanted == task::push && !comparison_ && !has_sync_problem(name));
         go_on({std::move(name), std::move(begun)});
     }
     void go_on(question next) {
@@ -190,13 +190,16 @@ private:
         end_task(name);
     }
     void on_synced(const std::string& name, const job& ended) {
-        const auto problem = problems().find(name);
-        if (problem != problems().end() && problem->second != denied_erasure) clear_problem(name);
-        if (!documents().has_import(name)) return;
-        if (!ended.has_delivered_imports())
+        if (has_sync_problem(name)) clear_problem(name);
+        if (!documents().has_import(name) || ended.may_have_skipped_leftovers()) return;
+        if (ended.has_skipped_fields())
             note_problem(name, "the server's program may not read all of a merge");
         else if (schedule_.waiting_for(name).value_or(task::push) == task::push) // else a later one
             documents().note_import_sent(name);
+    }
+    bool has_sync_problem(const std::string& name) const {
+        const auto problem = problems().find(name);
+        return problem != problems().end() && problem->second != denied_erasure;
     }
     void end_task(const std::string& name) {
         schedule_.finish(name);

@@ -52,6 +52,8 @@ public:
         if (wanted_ != task::session && !documents_.has_updates(name_)) return after_pushing();
         if (!open()) return;
         const open_document::acting_for link(*document_, link_);
+        // This server may lack a node that another has delivered, or that it had before a restore.
+        if (!is_server_current) store().count_tree_import();
         if (wanted_ == task::session) {
             stage_ = stage::syncing;
             pending_before_ = count_pending();
@@ -74,10 +76,7 @@ public:
         expect(said == verdict::answered);
         if (!document_->is_writable()) return finish(job_result::kind::pushed); // more is due
         const open_document::acting_for link(*document_, link_);
-        if (stage_ == stage::syncing) {
-            session_->receive_without_watches(rest, [](const sync_part&) { return true; });
-            return continue_session();
-        }
+        if (stage_ == stage::syncing) return on_session_reply(rest);
         expect(rest.size() == 1);
         const auto outcome = static_cast<sync_outcome>(rest.front());
         if (stage_ == stage::pushing) return on_pushed(outcome);
@@ -93,8 +92,12 @@ public:
     const job_result& result() const { return result_; }
     /// Whether its session has left fewer updates pending.
     bool has_progressed() const { return session_ && count_pending() < pending_before_; }
-    /// Whether a result `synced` includes all that the app has merged.
-    bool has_delivered_imports() const { return !session_ || !session_->has_extra_fields(); }
+    /// Whether its session has skipped fields that the server's program lacks.
+    bool has_skipped_fields() const { return session_ && session_->has_extra_fields(); }
+    /// Whether its session may have stopped before it has tried all leftovers (D16).
+    bool may_have_skipped_leftovers() const {
+        return session_ && store().outbox().has(&unsent_update::is_remainder);
+    }
 
 private:
     enum class stage : std::uint8_t { pushing, fetching, uploading, syncing };
@@ -178,6 +181,13 @@ private:
 
     // A session
 
+    void on_session_reply(bytes_view reply) {
+        const document_status before = documents_.status(name_);
+        session_->receive_without_watches(reply, [](const sync_part&) { return true; });
+        // The store reports no remainder: links with different rights would judge it in turns.
+        if (documents_.status(name_) != before) documents_.note_changed(name_);
+        continue_session();
+    }
     void continue_session() {
         using enum job_result::kind;
         if (const auto request = session_->request()) return ask(message_kind::request, *request);
