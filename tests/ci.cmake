@@ -35,9 +35,9 @@ set(sampled_tests
   crdt/scattered gossip/ordered_tree gossip/watch
   # pointers into dot stores: the index of an ordered tree, and the journals of undo
   crdt/tree_model crdt/undo_schedules
-  # a schedule each of engine, replica, stored document and sync
+  # a schedule each of engine, replica, stored document, set and sync
   gossip/busy_schedules gossip/replica_runs gossip/stored_schedules
-  gossip/refusal_schedules gossip/sync_schedules)
+  gossip/refusal_schedules gossip/set_schedules gossip/sync_schedules)
 
 # joinery_is_short(<variable> <module>/<name>): whether the sanitizers run all its cases. Those that
 # modules.cmake keeps from the sanitizers count as long.
