@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # What fails when memory runs out, with every compiler.
-set(names memory growth peer_memory channel_memory stored_memory)
+set(names memory growth peer_memory channel_memory stored_memory set_memory)
 if(JOINERY_ALL_TESTS) # these take longest to compile
   list(APPEND names merge_memory stream_memory multiples key_copies)
 endif()
@@ -115,6 +115,7 @@ endforeach()
 target_sources(joinery_fuzz_engines PRIVATE sync.cpp)
 joinery_fuzz_test(engines sync_server)
 joinery_fuzz_test(engines sync_client)
+joinery_fuzz_target(engines set_link)
 
 if(JOINERY_CI)
   return()

@@ -341,6 +341,20 @@ void write_checkpointer(folder to) {
     }
 }
 
+// A message of each kind is added to each direction, after the hellos.
+void write_set_link(folder to) {
+    constexpr std::byte pass_up{0}, pass_down{1}, add_up{4}, add_down{5};
+    const std::string_view rest("\x06team/a\0\0\0\0\0\0\0\0\0\x01x", 18);
+    for (int kind = 0; kind <= 14; ++kind)
+        for (const std::byte add : {add_up, add_down}) {
+            fuzz::bytes body{static_cast<std::byte>(kind)};
+            for (const char each : rest) body.push_back(static_cast<std::byte>(each));
+            fuzz::bytes seed{std::byte(kind), pass_up, pass_down, add};
+            append_part(seed, body);
+            to.add(seed);
+        }
+}
+
 // Each message of a real session: a request alone, and a reply after the real server's.
 void write_sync(folder requests, folder replies) {
     namespace inner = joinery::gossip::detail;
@@ -416,6 +430,7 @@ int main(int argc, char** argv) {
                 "07010100000000000000010001010100000000000000010001020161"));
         write_sweep(folder(root / "sweep"));
         write_transfer(folder(root / "transfer"));
+        write_set_link(folder(root / "set_link"));
         write_sync(folder(root / "sync_server"), folder(root / "sync_client"));
         write_stored_document(folder(root / "stored_document"));
         write_set_folder(folder(root / "set_folder"));
