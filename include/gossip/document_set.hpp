@@ -115,6 +115,7 @@ class document_set {
 public:
     /// Keeps its document open. After an erasure or a forget(), open the name again.
     using handle = std::shared_ptr<stored_document<State>>;
+    /// What connect() and serve() return.
     using link = set_link;
     /// Writes bytes to a connection, or copies them to a buffer. It need not limit that: a link
     /// stops while its peer has not read 256 KiB. If it throws, its link ends.
@@ -143,7 +144,7 @@ public:
 
     /// Opens a set whose catalogue or documents are damaged, and repairs them with all that is
     /// still readable. It reads each document, keeps a copy of each damaged record, and erases
-    /// none. torn_bytes() and stray_records() tell what is lost.
+    /// none. The three calls below tell what is lost.
     static document_set salvage(detail::sets::set_backend backend,
                                 const set_options& options = {}) {
         return salvage(std::move(backend), test_seed{wire::random_seed()}, options);
@@ -156,6 +157,8 @@ public:
     }
     /// How many bytes could not be read, of the catalogue and of the documents opened so far.
     std::size_t torn_bytes() const { return documents().lost_bytes(); }
+    /// The documents that salvage() has found damaged or missing.
+    std::vector<std::string> salvaged_names() const { return documents().salvaged_names(); }
     /// The files in which salvage() has found no name of a document. They stay as they are.
     std::vector<std::string> stray_records() const { return documents().stray_records(); }
 
@@ -166,7 +169,7 @@ public:
         auto* const document = static_cast<stored_document<State>*>(opened->typed());
         return {std::move(opened), document};
     }
-    /// Opens nothing.
+    /// Whether the document exists, and whether a server has its changes. It opens nothing.
     document_status status(std::string_view name) const { return documents().status(name); }
     /// The documents in a folder and below it that are neither absent nor erased, sorted.
     std::vector<std::string> names(std::string_view folder = {}) const {
@@ -177,7 +180,7 @@ public:
     std::vector<std::string> unsent() const { return documents().unsent(); }
     /// A name whose content, status, problem or announcements may have changed since it was last
     /// returned; nothing if there is none.
-    std::optional<std::string> poll_changed() { return documents().poll_changed(); }
+    std::optional<std::string> poll_changed() { return hub_->poll_changed(); }
 
     /// Erases the document on all devices and servers, for good. A server without right::erase for
     /// it undoes that. If a server's erasure has met unsent changes here, this gives up that copy.
@@ -185,7 +188,8 @@ public:
         detail::sets::require_name(name);
         documents().erase(name);
     }
-    /// Drops only this copy, with its unsent changes. A link that may read it downloads it again.
+    /// Drops only this copy, with its unsent changes and an erasure that is still unsent. A link
+    /// that may read the document downloads it again.
     void forget(std::string_view name) { documents().forget(name); }
 
     /// Shows a value to the others who may read the name, until the link ends or "" withdraws it.
@@ -205,7 +209,8 @@ public:
     /// The link of a server to a peer that you have authenticated. To change its rights, end it.
     ///
     /// Throws std::invalid_argument for an empty or too long key, for right::none within a granted
-    /// folder, and if the keys exceed 1 MiB. The first call of all can throw storage::store_failure.
+    /// folder, for `rights` that let write without a `user`, and if the keys exceed 1 MiB.
+    /// The first call of all can throw storage::store_failure.
     [[nodiscard]] link serve(permissions<State> peer, sender send) {
         detail::sets::grants rights(peer.rights, peer.everywhere);
         return serve_with(
@@ -226,10 +231,11 @@ public:
     /// The id of the set's server, or its own once it has served; else 0. A set remembers the first
     /// server and user that it has synced with, and a link to any other ends before it sends data.
     std::uint64_t server_id() const {
-        const std::vector<std::uint64_t> ids = hub_->owner().servers;
+        const std::vector<std::uint64_t>& ids = hub_->owner().servers;
         return ids.empty() ? 0 : ids.front();
     }
-    /// Lets the next link merge this set with that of any server, as any user.
+    /// Lets the next link merge this set with that of any server, as any user. All documents count
+    /// as unsent until then.
     void forget_server() { hub_->forget_server(); }
 
 private:

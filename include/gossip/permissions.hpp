@@ -25,7 +25,8 @@ std::basic_ostream<char, Traits>& operator<<(std::basic_ostream<char, Traits>& o
 /// What document_set::serve grants to one link. By default that is nothing.
 template <class State>
 struct permissions {
-    /// Names the account, in at most 255 bytes. Others see it beside this link's announcements.
+    /// Names the account, in at most 255 bytes. It is needed if `rights` let write.
+    /// Others see it beside this link's announcements.
     std::string user = {};
     /// By the name of a document, or of a folder with its final '/'. The highest right that
     /// matches counts, so an entry cannot take away what its folder grants.

@@ -99,7 +99,7 @@ TEST_CASE("the messages between sets have their golden bytes") {
     recorder all;
     record_device(all);
     record_servers(all);
-    CHECK(all.kinds.size() == 14);
+    CHECK(all.kinds.size() == 16);
     CHECK(all.verdicts.size() == 7);
 
     const auto path = joinery_test::checkout() / "tests/golden/set_link.txt";

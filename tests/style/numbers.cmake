@@ -3,12 +3,18 @@ cmake_minimum_required(VERSION 4.4)
 # Each `(rule V3)` of a test has exactly one line in docs/internals/invariants.md, in the section of its
 # letter, and each line there has a test. Several stand in one pair of parentheses: `(rules W4, W5)`.
 # No test has the number of a bug, such as `(fault P2)`.
-set(page docs/internals/invariants.md)
+# The rules of a set of documents are on their own page.
+set(pages docs/internals/invariants.md docs/internals/document-set.md)
+list(JOIN pages " or " page)
 set(wrong "")
 
 set(listed "")
 set(letter "")
-file(STRINGS "${SOURCE}/${page}" lines REGEX "^(##|- )")
+set(lines "")
+foreach(each IN LISTS pages)
+  file(STRINGS "${SOURCE}/${each}" more REGEX "^(##|- )")
+  list(APPEND lines "${more}")
+endforeach()
 foreach(line IN LISTS lines)
   if(line MATCHES "^## ([A-Z]): ")
     set(letter "${CMAKE_MATCH_1}")

@@ -39,7 +39,8 @@ struct room {
     }
 };
 
-TEST_CASE_FIXTURE(room, "set: an announcement shows under its user until its link ends") {
+TEST_CASE_FIXTURE(room,
+                  "set: an announcement shows under its user until its link ends (rule S17)") {
     anna->announce("a", "1");
     rest(annas, berts);
     CHECK(shown(bert, "a") == strings{"anna:1"});
@@ -79,6 +80,15 @@ TEST_CASE_FIXTURE(room, "set: a slow reader gets only the latest announcements")
     CHECK(shown(bert, "a") == strings{"anna:199"});
     CHECK(berts.total() - before < 40);
     CHECK(server.inside().rows().rows().size() == 1);
+    CHECK(server.changed() == strings{"a"});
+}
+
+TEST_CASE_FIXTURE(room, "set: poll_changed tells of announcements on a name without a document") {
+    for (const char* value : {"here", "away", ""}) {
+        anna->announce("lobby", value);
+        rest(annas, berts);
+        CHECK(bert.changed() == strings{"lobby"});
+    }
 }
 
 TEST_CASE_FIXTURE(room, "set: announcements have limits") {

@@ -130,7 +130,7 @@ gossip::permissions<app> refusing_orphans(int& orphans) {
             }};
 }
 
-TEST_CASE("set: an update does not overtake the imported node that it needs") {
+TEST_CASE("set: an update does not overtake the imported node that it needs (rule S13)") {
     peer phone(1), server(2), elsewhere(3);
     int orphans = 0;
     cable line(phone, server, refusing_orphans(orphans));
@@ -217,8 +217,10 @@ TEST_CASE("set: an import is not saved by discarding the part that a server has 
     app large;
     for (mark key = 0; key < 100; ++key) put(large.marks, {9}, key, "");
     phone.document()->merge(large);
-    cable(phone, server, {.user = "anna", .everywhere = right::read}).rest();
-    REQUIRE(phone.status() == refused);
+    {
+        cable line(phone, server, {.user = "anna", .everywhere = right::read});
+        while (phone.status() != refused) REQUIRE(line.carry());
+    }
 
     phone.document()->discard_refused();
     REQUIRE_FALSE(phone.state().marks.empty()); // a session gives up after 64 refusals

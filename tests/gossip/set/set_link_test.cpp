@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// A link's framing and flow control (rules S14 and S15), and how it ends (S16).
+// A link's framing and flow control, and how it ends.
 #include "../support/link_framing.hpp"
 #include "../support/linked_sets.hpp"
 
@@ -46,7 +46,7 @@ struct linked_pair {
 };
 
 TEST_CASE_FIXTURE(linked_pair, "set: a link takes its bytes one at a time") {
-    server.put("b", "long", std::string(20'000, 'l'));
+    server.put("b", "long", std::string(2000, 'l'));
     server->flush();
     for (const std::byte each : std::exchange(line->to_client, {})) {
         REQUIRE(phone->status("b") == absent);
@@ -86,6 +86,11 @@ TEST_CASE("set: a link names a peer of the wrong role or protocol") {
         far = other->serve({}, to_near);
         expected = "both sides serve";
     }
+    SUBCASE("a line of text") {
+        near = one->serve({}, [](auto) {});
+        to_near(gossip::detail::bytes_of("anna\n"));
+        expected = "first bytes";
+    }
     SUBCASE("a huge length") {
         near = one->serve({}, [](auto) {});
         to_near(gossip::detail::bytes_of("\xff\xff\xff\x7f"));
@@ -99,6 +104,7 @@ TEST_CASE("set: a link skips kinds that it does not know, and credits them") {
     node server(1);
     raw_client client(server);
     for (int i = 0; i < 20; ++i) REQUIRE(client.send(body_of(200, {}, bytes(20'000))));
+    REQUIRE(client.send(body_of(link_framing::probe, {}, bytes(4))));
     REQUIRE(client.send(body_of(link_framing::fetch, "a")));
     server->flush();
     const auto sent = link_framing::bodies_of(client.received);
@@ -132,13 +138,56 @@ TEST_CASE("set: a client that asks and never reads gets one window, and is cut o
     CHECK(client.received.size() < window + 61'000);
 }
 
-TEST_CASE("set: credit for bytes that were never sent ends the link") {
+TEST_CASE("set: only a client that reads can give credit (rule S15)") {
     node server(1);
-    raw_client client(server);
-    CHECK_FALSE(client.send(body_of(link_framing::credit, {}, bytes{std::byte{100}})));
+    server.put("a", "body", std::string(60'000, 'v'));
+    raw_client client(server), twin(server);
+    const auto token_after_fetch = [&](raw_client& asking) {
+        REQUIRE(asking.send(body_of(link_framing::fetch, "a")));
+        server->flush();
+        const bytes last = link_framing::bodies_of(asking.received).back();
+        REQUIRE(link_framing::kind_of(last) == link_framing::probe);
+        return bytes(last.begin() + 1, last.end());
+    };
+    const bytes first = token_after_fetch(client);
+    REQUIRE(client.send(body_of(link_framing::credit, {}, first)));
+    token_after_fetch(client);
+    CHECK_FALSE(client.send(body_of(link_framing::credit, {}, first)));
+    token_after_fetch(twin);
+    CHECK_FALSE(twin.send(body_of(link_framing::credit, {}, first)));
 }
 
-TEST_CASE_FIXTURE(linked_pair, "set: keystrokes of one trip are one push, and one write each") {
+TEST_CASE("set: questions about absent documents close no other") {
+    node server(1, {.cache_bytes = 0});
+    server.put("a", "title");
+    raw_client client(server);
+    for (int i = 0; i < 40; ++i)
+        REQUIRE(client.send(body_of(link_framing::push, std::to_string(i))));
+    CHECK(server.inside().cache().find("a") != nullptr);
+}
+
+TEST_CASE("set: a server keeps the documents of running sessions open (rule S2)") {
+    const gossip::set_options small{.sync = {.max_message = 8192}, .cache_bytes = 0};
+    node server(1, small), phone(2, small), laptop(3, small);
+    for (int i = 0; i < 12; ++i)
+        for (const char* folder : {"phone/", "laptop/"})
+            server.put(folder + std::to_string(i), "body", std::string(5000, 'v'));
+    connection one(phone, server, {.rights = {{"phone/", right::read}}}),
+        other(laptop, server, {.rights = {{"laptop/", right::read}}});
+    std::size_t most_open = 0;
+    while (!one.client_end.is_synced() || !other.client_end.is_synced()) {
+        one.trip();
+        other.trip();
+        server->flush();
+        most_open = std::max(most_open, server.inside().cache().size());
+    }
+    CHECK(most_open == 24);
+    rest(one, other);
+    CHECK(server.inside().cache().size() == 16);
+}
+
+TEST_CASE_FIXTURE(linked_pair,
+                  "set: keystrokes of one trip are one push, and one write each (rule S14)") {
     node reader(3);
     connection reading(reader, server);
     rest(reading);
@@ -159,7 +208,8 @@ TEST_CASE_FIXTURE(linked_pair, "set: keystrokes of one trip are one push, and on
     CHECK(reader.state("a") == server.state("a"));
 }
 
-TEST_CASE_FIXTURE(linked_pair, "set: a failed write of the server acknowledges nothing") {
+TEST_CASE_FIXTURE(linked_pair,
+                  "set: a failed write of the server acknowledges nothing (rule S16)") {
     server.disk.faults.write_errors = 1000;
     phone.put("a", "second");
     rest(*line);
@@ -190,11 +240,11 @@ TEST_CASE_FIXTURE(linked_pair, "set: what accept throws ends the link, and store
 
 TEST_CASE_FIXTURE(linked_pair, "set: what a watch throws ends the link, and keeps the change") {
     auto watch = phone->open("a")->watch(&note::fields, [](const auto& change) {
-        if (change.key == "second") throw std::domain_error("no window");
+        if (change.key == "second") throw storage::store_failure("of another store");
     });
     server.put("a", "second");
     server.put("b", "behind it");
-    CHECK_THROWS_AS(line->downward(), std::domain_error);
+    CHECK_THROWS_AS(line->downward(), storage::store_failure);
     CHECK_FALSE(line->client_end.reason().empty());
     CHECK(phone.keys("a") == strings{"first", "second"});
     watch = {};

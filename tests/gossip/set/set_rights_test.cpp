@@ -36,7 +36,7 @@ TEST_CASE("set: default permissions grant nothing, and the device learns why not
     CHECK_FALSE(line.client_end.problems().contains("online"));
 }
 
-TEST_CASE("set: an unreadable document changes no byte that a user gets") {
+TEST_CASE("set: an unreadable document changes no byte that a user gets (rule S10)") {
     const auto transcript = [](bool has_secrets) {
         node phone(1), colleague(2), server(3);
         server.put("team/a", "title");
@@ -60,7 +60,8 @@ TEST_CASE("set: a key without a final slash is one name, and the highest right c
     for (const char* name : {"plan", "plan/b", "plans", "team/a", "team/x/b"})
         server.put(name, "k");
     connection line(phone, server,
-                    {.rights = {{"plan", right::read},
+                    {.user = "anna",
+                     .rights = {{"plan", right::read},
                                 {"team/", right::write},
                                 {"team/x/", right::read},
                                 {"team/a", right::erase}}});
@@ -85,6 +86,7 @@ TEST_CASE("set: rights that cannot mean what they say are refused") {
     CHECK_THROWS_AS(serve({.rights = {{"a", right::none}}, .everywhere = right::read}),
                     invalid_argument);
     CHECK_THROWS_AS(serve({.user = std::string(256, 'u')}), invalid_argument);
+    CHECK_THROWS_AS(serve({.rights = {{"anna/", right::write}}}), invalid_argument);
     permissions many;
     for (int i = 0; i < 4200; ++i)
         many.rights[std::string(250, 'k') + std::to_string(i)] = right::read;
@@ -107,7 +109,8 @@ TEST_CASE("set: the longest list of rights arrives") {
 TEST_CASE("set: a write needs the right, and then the consent of accept") {
     node phone(1), reader(2), server(3);
     strings asked;
-    permissions granted{.rights = {{"team/", right::write}, {"news/", right::read}}};
+    permissions granted{.user = "anna",
+                        .rights = {{"team/", right::write}, {"news/", right::read}}};
     granted.accept = [&](std::string_view name, const note& state, const note& news) {
         asked.emplace_back(name);
         return !news.fields.contains("locked") && state.fields.size() < 2;
@@ -185,7 +188,7 @@ struct signed_in {
     }
 };
 
-TEST_CASE_FIXTURE(signed_in, "set: another user on the same folder uploads nothing") {
+TEST_CASE_FIXTURE(signed_in, "set: another user on the same folder uploads nothing (rule S18)") {
     check_refused(server, "bert");
     phone->forget_server();
     check_accepted(server, "bert");
@@ -200,7 +203,33 @@ TEST_CASE_FIXTURE(signed_in, "set: another server gets nothing, unless it is giv
     check_refused(other, "anna");
     other.options.sync.server_id = phone->server_id();
     other.restart();
+    CHECK(other->server_id() == server->server_id());
+    other.options = {};
+    other.restart();
     check_accepted(other, "anna");
+    CHECK(phone->server_id() == server->server_id());
+}
+
+TEST_CASE_FIXTURE(signed_in, "set: a folder whose account a salvage has lost uploads nothing") {
+    phone.set.reset();
+    phone.disk.files().remove("/set/catalogue");
+    phone.set.emplace(note_set::salvage(phone.backend(), gossip::test_seed{9}));
+    check_refused(server, "bert");
+    phone->forget_server();
+    check_accepted(server, "anna");
+}
+
+TEST_CASE_FIXTURE(signed_in,
+                  "set: a folder that moves to another account lists what has not moved") {
+    phone.put("anna/diary", "title");
+    check_accepted(server, "anna");
+    phone->forget_server();
+    phone.crash();
+    phone.start();
+    CHECK(phone->unsent() == strings{"anna/diary", "team/a"});
+    node other(3);
+    check_accepted(other, "bert");
+    CHECK(phone->unsent() == strings{"anna/diary"});
 }
 
 TEST_CASE_FIXTURE(signed_in, "set: a server keeps its id through a crash") {

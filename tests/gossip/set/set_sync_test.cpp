@@ -17,7 +17,7 @@ void fill(node& at, int count) {
     for (int i = 0; i < count; ++i) at.put(name_of(i), "title", std::string(250, 't'));
 }
 
-TEST_CASE("set: a link syncs what either side has written before") {
+TEST_CASE("set: a link syncs what either side has written before (rule S11)") {
     node phone(1), server(2);
     phone.put("a", "from phone");
     phone.put("both", "from phone");
@@ -51,6 +51,9 @@ TEST_CASE("set: an update is saved only when the server's reply has arrived") {
     line.downward();
     CHECK(phone->status("a") == saved);
     CHECK(phone.changed() == strings{"a"});
+    phone.crash();
+    phone.start();
+    CHECK(phone->status("a") == saved);
 }
 
 TEST_CASE("set: a merge is unsent until a server has it, also through a crash") {
@@ -126,7 +129,7 @@ TEST_CASE("set: an update above max_message arrives everywhere") {
     CHECK(reader.state("a").body.value() == letters);
 }
 
-TEST_CASE("set: a ring of servers passes a change on, and falls silent") {
+TEST_CASE("set: a ring of servers passes a change on, and falls silent (rule S12)") {
     node first(1), second(2), third(3);
     connection one(first, second, as_server{}), two(second, third, as_server{}),
         three(third, first, as_server{});
@@ -138,7 +141,7 @@ TEST_CASE("set: a ring of servers passes a change on, and falls silent") {
     CHECK(third.state("a") == first.state("a"));
 }
 
-TEST_CASE("set: an erasure reaches all, and a denied one is undone") {
+TEST_CASE("set: an erasure reaches all, and a denied one is undone (rules S8, S9)") {
     node phone(1), laptop(2), server(3);
     right level = right::none;
     SUBCASE("with the right") { level = right::erase; }
@@ -152,6 +155,7 @@ TEST_CASE("set: an erasure reaches all, and a denied one is undone") {
     for (node* each : {&phone, &laptop, &server})
         CHECK((*each)->status("a") == (level == right::erase ? erased : saved));
     CHECK(phone->unsent().empty());
+    CHECK((server.inside().current("a").record == 0) == (level == right::erase));
     CHECK(erasing.client_end.problems().contains("a") == (level == right::write));
 }
 

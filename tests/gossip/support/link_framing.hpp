@@ -28,6 +28,7 @@ enum kind : std::uint8_t {
     announce,
     reply,
     credit,
+    probe,
 };
 
 /// An empty name is left out.

@@ -7,7 +7,7 @@ MARK_IS_DUE = "!its.is_writing || (for_import && !its.has_import)"
 UNSENT_AT_HELLO = "its.is_erased ? its.is_erasure_unsent : its.has_unsent()"
 ROOTS_DIFFER = "row_index::root_of(documents(), rights_, hello.salt) != hello.root"
 NO_LATER_CHECK = "schedule_.waiting_for(name).value_or(task::push) == task::push"
-FAILED_CHANGE = "void on_failed_change(const std::string& name) override {"
+FAILED_CHANGE = "void ask_for_check(const std::string& name) override {"
 
 BUGS: dict[str, list[Edit]] = {
     "S3_row_not_marked": instead("open_document", MARK_IS_DUE, "for_import && !its.has_import"),

@@ -15,7 +15,7 @@ namespace joinery::gossip::detail::sets {
 
 /// Whose documents a set holds: on which servers, and as which user (rule S18).
 ///
-/// Invariant  `servers` ascends. Linked servers end with the same list, in whatever order they meet.
+/// Invariant  `servers` has each id once, in the order of their arrival.
 struct account {
     static constexpr std::size_t max_servers = 64;
     /// Stands for the user of a link between two servers.
@@ -35,10 +35,9 @@ struct account {
         return std::ranges::find_first_of(ids, servers) != ids.end();
     }
     void add_servers(std::span<const std::uint64_t> ids) {
-        servers.insert(servers.end(), ids.begin(), ids.end());
-        std::ranges::sort(servers);
-        servers.erase(std::unique(servers.begin(), servers.end()), servers.end());
-        if (servers.size() > max_servers) servers.resize(max_servers);
+        for (const std::uint64_t id : ids)
+            if (servers.size() < max_servers && !std::ranges::contains(servers, id))
+                servers.push_back(id);
     }
 
     static void layout(auto& m, auto io) {

@@ -65,6 +65,10 @@ public:
         for (; each != all_.end() && covers(key, each->first.name); ++each)
             f(each->first, each->second);
     }
+    bool has_others(const std::string& name) const {
+        const auto found = all_.lower_bound({name, 1});
+        return found != all_.end() && found->first.name == name;
+    }
     std::vector<document_announcement> of_others(std::string_view name) const {
         std::vector<document_announcement> found;
         if (!is_name(name)) return found;

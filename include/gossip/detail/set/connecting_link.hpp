@@ -49,6 +49,7 @@ public:
         if (!rights_.include(change.name)) {
             if (change.origin == no_link) note_if_unsent(change.name);
         } else if (change.what == kind::update) {
+            if (!has_sync_problem(change.name)) clear_problem(change.name); // a denied erasure
             make_due(change.name, task::push, true);
         } else if (is_import || !forward(change)) {
             make_due(change.name, task::check);
@@ -66,6 +67,7 @@ public:
 
 private:
     static constexpr unsigned max_failures = 3;
+    static constexpr unsigned max_continuations = 64; ///< each compares the whole document again
     static constexpr std::string_view denied_erasure = "the server has denied the erasure";
 
     /// A question that awaits its reply. Without a job, it is an erasure.
@@ -74,6 +76,7 @@ private:
         std::unique_ptr<job> asker;
     };
 
+    bool is_client() const override { return true; }
     bool can_handle_more() const override { return true; }
     const write_check& check_for(std::string_view) const override {
         static const write_check accept_all;
@@ -116,9 +119,13 @@ private:
     /// Rule S18.
     void join_account(const server_hello& hello) {
         account next = hub_.owner();
-        const bool expects_id = next.has_user || hub_.config().options.sync.server_id != 0;
+        const bool is_id_given = hub_.config().options.sync.server_id != 0;
+        const bool expects_id = next.has_user || (is_id_given && !next.servers.empty());
+        if (next.has_user && next.servers.empty())
+            throw link_mismatch("damage has cost this folder its account; call forget_server()");
         if (expects_id && !next.has_any_of(hello.servers.ids))
-            throw link_mismatch("this folder syncs with a server that has another server_id");
+            throw link_mismatch("this folder syncs with the server_id " +
+                                std::to_string(next.servers.front()) + ", which this server lacks");
         if (next.has_user && next.user != hello.user)
             throw link_mismatch("this folder belongs to another user; give each one a folder");
         next.add_servers(hello.servers.ids);
@@ -140,7 +147,7 @@ private:
         if (its != nullptr && !its->is_blank())
             note_problem(name, "the server grants no right on this name");
         else
-            clear_problem(std::string(name));
+            clear_problem(name);
     }
 
     // Asking
@@ -151,6 +158,8 @@ private:
     }
     void prepare_output() override {
         while (auto due = schedule_.next()) start(std::move(due->first), due->second);
+        if (schedule_.is_idle() && std::exchange(has_kept_open_, false))
+            queue(message::of(message_kind::idle, {}));
         // Behind the pushes, so that the server compares what these have stored.
         if (comparison_ && comparison_->is_its_turn()) {
             queue(message::with(message_kind::compare, {}, comparison_->next_question()));
@@ -172,6 +181,7 @@ private:
         if (!asking) return finish(next.name, *next.asker);
         const library::pointer& document = next.asker->document();
         schedule_.weigh(next.name, document ? document->weight() : 0);
+        has_kept_open_ = has_kept_open_ || keeps_document_open(asking->kind(), asking->size());
         queue(std::move(asking));
         asked_.push_back(std::move(next));
     }
@@ -180,7 +190,8 @@ private:
         using enum job_result::kind;
         const auto& [what, problem] = ended.result();
         if (what == failed && ended.has_progressed()) failures_.erase(name);
-        if (what == needs_session || (what == failed && ++failures_[name] <= max_failures)) {
+        const unsigned most = ended.is_cut_short() ? max_continuations : max_failures;
+        if (what == needs_session || (what == failed && ++failures_[name] <= most)) {
             schedule_.add(name, task::session, false);
         } else {
             if (what != pushed) failures_.erase(name);
@@ -191,13 +202,13 @@ private:
     }
     void on_synced(const std::string& name, const job& ended) {
         if (has_sync_problem(name)) clear_problem(name);
-        if (!documents().has_import(name) || ended.may_have_skipped_leftovers()) return;
-        if (ended.has_skipped_fields())
+        if (!documents().has_import(name)) return;
+        if (!ended.has_delivered_imports())
             note_problem(name, "the server's program may not read all of a merge");
         else if (schedule_.waiting_for(name).value_or(task::push) == task::push) // else a later one
             documents().note_import_sent(name);
     }
-    bool has_sync_problem(const std::string& name) const {
+    bool has_sync_problem(std::string_view name) const {
         const auto problem = problems().find(name);
         return problem != problems().end() && problem->second != denied_erasure;
     }
@@ -208,7 +219,7 @@ private:
 
     // What the server sends
 
-    void on_failed_change(const std::string& name) override { make_due(name, task::check); }
+    void ask_for_check(const std::string& name) override { make_due(name, task::check); }
     library::pointer on_message(received& one) override {
         if (one.kind == message_kind::reply) return on_reply(one.rest());
         if (one.kind == message_kind::stale) {
@@ -249,7 +260,7 @@ private:
     void on_erased(const std::string& name) {
         clear_problem(name);
         if (documents().current(name).is_erasure_unsent)
-            documents().confirm_erasure(name);
+            documents().confirm_erasure(id_, name);
         else
             documents().erase_for(id_, name, true);
     }
@@ -265,6 +276,7 @@ private:
     name_map<unsigned> failures_; ///< of sessions in a row
     bool is_following_ = false;   ///< it has accepted the server's hello
     bool is_between_servers_ = false;
+    bool has_kept_open_ = false; ///< documents of the server, since the last `idle`
 };
 
 } // namespace joinery::gossip::detail::sets

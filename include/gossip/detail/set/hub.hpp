@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../../wire/mac.hpp"
 #include "announcement_table.hpp"
 #include "library.hpp"
 #include "messages.hpp"
+#include "unique_queue.hpp"
 
 #include <algorithm>
 #include <cstddef>
@@ -12,6 +14,7 @@
 #include <map>
 #include <memory>
 #include <new>
+#include <optional>
 #include <span>
 #include <stdexcept>
 #include <string>
@@ -67,8 +70,11 @@ class hub final : public std::enable_shared_from_this<hub>, change_listener {
 public:
     /// Throws as the constructor of a document_set does.
     hub(storage::any_backend backend, set_config given)
-        : config_(checked(std::move(given))), library_(std::move(backend), config_, *this) {
+        : secret_(given.setup.documents.seed, 0),
+          config_(prepared(std::move(given), draw())),
+          library_(std::move(backend), config_, *this) {
         library_.recover();
+        if (const std::uint64_t id = config_.options.sync.server_id; id != 0) go_by(id);
     }
     hub(const hub&) = delete;
     hub& operator=(const hub&) = delete;
@@ -79,6 +85,8 @@ public:
         library_.close();
     }
 
+    /// Peers see many numbers, such as replica ids, and can foretell none of these from them.
+    std::uint64_t draw() { return secret_(++draws_, {}).lo; }
     const set_config& config() const { return config_; }
     library& documents() { return library_; }
     const announcement_table& announcements() const { return announcements_; }
@@ -89,6 +97,12 @@ public:
         library::pointer document = library_.open(name);
         for (follower* const each : connecting_) each->on_open(name);
         return document;
+    }
+
+    std::optional<std::string> poll_changed() {
+        if (auto name = library_.poll_changed()) return name;
+        if (announced_.empty()) return std::nullopt;
+        return announced_.pop().first;
     }
 
     // Links
@@ -169,23 +183,15 @@ public:
                               : before == nullptr ? announced::added
                                                   : announced::changed;
         const announcer from = next.from;
+        const bool is_first = !announcements_.has_others(key.name);
         announcements_.set(key, std::move(next));
-        // Otherwise a peer could fill the memory with names.
-        const bool is_known =
-            library_.rows().find(key.name) != nullptr || library_.cache().is_in_use(key.name);
-        if (from.link != no_link && is_known) library_.note_changed(key.name);
+        if (from.link != no_link) note_announced(key.name, is_first);
         for_each_follower(key.name, [&](follower& each) { each.on_announcement(key, from, how); });
     }
 
     // The account (rule S18)
 
-    /// With the server_id of the options.
-    account owner() {
-        account known = library_.rows().content().owner;
-        if (const std::uint64_t given = config_.options.sync.server_id; given != 0)
-            known.add_servers({&given, 1});
-        return known;
-    }
+    const account& owner() { return library_.rows().content().owner; }
     /// Durable when it returns.
     void store(const account& next) {
         const account before = owner();
@@ -195,9 +201,20 @@ public:
         for (const auto& [id, each] : links_) each.link->on_server_ids();
     }
     void forget_server() {
+        // No other server is known to have them. The account's write stores these marks too.
+        for (auto& [name, each] : library_.rows().rows()) {
+            if (each.is_blank() || each.is_erased) continue;
+            each.has_import = true;
+            on_change({name, document_change::kind::unsettled});
+        }
         account next;
-        next.own_id = library_.draw() | 1U;
+        next.own_id = draw() | 1U;
         library_.rows().store(std::move(next));
+    }
+    /// Whether this set has erased the name as a user, so that its server may still undo that.
+    bool may_be_denied(std::string_view name) {
+        const bool is_user = owner().has_user && owner().user != account::a_server;
+        return is_user && library_.current(name).is_erasure_unsent;
     }
 
 private:
@@ -211,10 +228,30 @@ private:
         ~busy_until_return() { flag = false; }
     };
 
-    static set_config checked(set_config config) {
+    static set_config prepared(set_config config, std::uint64_t seed) {
         if (!config.options.sync.hash_key.empty())
             throw std::invalid_argument("a set takes no hash_key: each document's name is its key");
+        config.setup.documents.seed = seed;
         return config;
+    }
+    void go_by(std::uint64_t server_id) {
+        account next = owner();
+        next.servers = {server_id};
+        next.add_servers(owner().servers);
+        store(next);
+    }
+
+    /// A name without a row gets none, or a peer could fill the memory with names.
+    void note_announced(const std::string& name, bool is_first) {
+        if (library_.rows().find(name) != nullptr) {
+            announced_.erase(name);
+            return library_.note_changed(name);
+        }
+        const bool* const is_unseen = announced_.find(name);
+        if (is_unseen != nullptr && *is_unseen && !announcements_.has_others(name))
+            announced_.erase(name);
+        else
+            announced_.push(name, is_first);
     }
 
     void on_change(const document_change& change) noexcept override {
@@ -244,12 +281,16 @@ private:
         }
     }
 
+    wire::mac secret_;
+    std::uint64_t draws_ = 0;
     set_config config_;
     std::map<link_id, listed_link> links_;
     std::vector<follower*> connecting_;
     name_map<std::map<link_id, follower*>> serving_;
     std::deque<link_id> awake_;
     announcement_table announcements_;
+    /// Names without a row for poll_changed(). True: the app has seen no announcement of it.
+    unique_queue<std::string, bool> announced_;
     bool is_busy_ = false;
     bool has_lost_change_ = false;
     library library_;

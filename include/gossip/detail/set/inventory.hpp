@@ -44,6 +44,8 @@ public:
         }
         std::ranges::sort(records_);
         read_catalogue(names);
+        // The folder may belong to any account then, so no server may take it for its own (S18).
+        if (has_lost_rows_ && content.owner.own_id == 0) content.owner.has_user = true;
         if (salvages) content.strays.clear(); // one may have become readable
         std::erase_if(content.strays, [&](std::uint64_t each) { return !exists(each); });
         std::erase_if(content.garbage,

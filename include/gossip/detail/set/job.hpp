@@ -65,6 +65,7 @@ public:
                                                  : store().may_need_leftovers();
         if (must_wait) return finish(job_result::kind::needs_session);
         stage_ = stage::pushing;
+        may_correct_refusal_ = store().outbox().has(&unsent_update::is_refused) && removes_any();
         pusher_ = std::make_unique<update_pusher>(store());
         pusher_->skip_retries();
         continue_pushing();
@@ -92,12 +93,10 @@ public:
     const job_result& result() const { return result_; }
     /// Whether its session has left fewer updates pending.
     bool has_progressed() const { return session_ && count_pending() < pending_before_; }
-    /// Whether its session has skipped fields that the server's program lacks.
-    bool has_skipped_fields() const { return session_ && session_->has_extra_fields(); }
-    /// Whether its session may have stopped before it has tried all leftovers (D16).
-    bool may_have_skipped_leftovers() const {
-        return session_ && store().outbox().has(&unsent_update::is_remainder);
-    }
+    /// Whether a result `synced` includes all that the app has merged.
+    bool has_delivered_imports() const { return !session_ || session_->has_sent_leftovers(); }
+    /// Whether its session has stopped at its limit of refusals, with more to try (D16).
+    bool is_cut_short() const { return session_ && session_->is_cut_short(); }
 
 private:
     enum class stage : std::uint8_t { pushing, fetching, uploading, syncing };
@@ -131,11 +130,20 @@ private:
 
     // Pushing
 
+    /// Of the pending updates. One that overwrites a value also removes that.
+    bool removes_any() const {
+        return std::ranges::any_of(store().outbox().all(), [&](const unsent_update& each) {
+            const bool is_due = each.is_pushed() && each.status == update_status::pending;
+            return is_due && store().values().delta_of(each)->removes();
+        });
+    }
     void continue_pushing() {
         if (const std::optional<sync_blob> delta = pusher_->next(store()))
             return ask(message_kind::push, delta->bytes);
         if (count_pending() != 0) return finish(job_result::kind::needs_session);
         const sync_outcome worst = pusher_->outcome();
+        if (worst == sync_outcome::ok && may_correct_refusal_)
+            return finish(job_result::kind::needs_session);
         if (worst != sync_outcome::rejected) result_.problem = meaning_of(worst).reason;
         after_pushing();
     }
@@ -200,10 +208,12 @@ private:
             finish(failed, session_->reason());
         else if (!is_fine)
             finish(stuck, session_->reason());
-        else if (count_pending() != 0)
-            finish(failed, "the server does not take all updates");
+        else if (count_pending() != 0 || session_->is_cut_short())
+            finish(failed, "the server refuses so many changes that not all were tried");
         else if (count(update_status::partial) != 0)
             finish(stuck, "the server's program cannot read all of an update");
+        else if (session_->outcome() == sync_outcome::unknown_values)
+            finish(stuck, session_->reason());
         else
             finish(synced);
     }
@@ -218,6 +228,7 @@ private:
     std::uint64_t last_update_ = 0; ///< when it opened the document
     std::uint64_t generation_ = 0;
     std::size_t pending_before_ = 0;
+    bool may_correct_refusal_ = false; ///< its push, so that a session should retry that
     std::unique_ptr<update_pusher> pusher_;
     std::unique_ptr<stored_client> session_;
 

@@ -87,6 +87,13 @@ public:
         trim();
         return document;
     }
+    /// Else a peer could push all documents out of the cache, by asking for absent ones.
+    void close_if_absent(std::string_view name) {
+        const row* const its = catalogue_.find(name);
+        const bool has_record = its != nullptr && its->record != 0;
+        if (!has_record && cache_.find(name) != nullptr && !cache_.is_in_use(name))
+            cache_.remove(name);
+    }
     void trim() {
         while (open_document* const document = cache_.next_to_close()) {
             settle(*document);
@@ -179,9 +186,8 @@ public:
         next.is_erased = true;
         replace(name, next, origin);
     }
-    void confirm_erasure(std::string_view name) {
-        catalogue_.store(catalogue_.at(name), {.is_erased = true});
-        note_changed(name);
+    void confirm_erasure(link_id origin, std::string_view name) {
+        replace(name, {.is_erased = true}, origin);
     }
     /// Drops the copy, and an erasure that no server has confirmed.
     void forget(std::string_view name) {
@@ -220,7 +226,7 @@ private:
     /// Nobody confirms the erasures of such a set, and its devices may have them already.
     bool is_only_server() const {
         const account& owner = catalogue_.content().owner;
-        return !owner.has_user && (!owner.servers.empty() || config_.options.sync.server_id != 0);
+        return !owner.has_user && !owner.servers.empty();
     }
 
     std::vector<std::string> names_where(std::string_view folder,
@@ -271,16 +277,14 @@ private:
         row& its = entry.second;
         refresh(document, its);
         its.self = document.store().self();
-        try {
-            document.store().store_waiting_mark();
-            if (its.is_writing && !its.is_in_doubt) {
-                catalogue_.store_later(entry);
-                its.is_writing = false;
-                if (++cleared_marks_ % max_unwritten == 0) catalogue_.write();
-            }
-        } catch (const storage::store_failure&) { // NOLINT(bugprone-empty-catch): see is_writing
-        }
         catalogue_.folder().release(its.record);
+        if (!its.is_writing || its.is_in_doubt) return;
+        catalogue_.store_later(entry);
+        its.is_writing = false;
+        try {
+            if (++cleared_marks_ % max_unwritten == 0) catalogue_.write();
+        } catch (const storage::store_failure&) { // NOLINT(bugprone-empty-catch): the mark stays
+        }
     }
 
     /// Replaces a row, and with it the open document.

@@ -47,9 +47,10 @@ public:
         if (has_ended()) return false;
         const std::shared_ptr<hub> kept = hub_.shared_from_this();
         ending_on_exception([&] {
-            const std::uint64_t credit = input_.add(bytes);
-            output_.on_credit(credit);
-            if (credit != 0) wake();
+            if (const auto credit = input_.add(bytes)) {
+                output_.on_credit(*credit);
+                wake();
+            }
             if (std::exchange(is_receiving_, true)) return; // a callback's; the outer call goes on
             while (!has_ended() && !input_.empty() && can_handle_more()) handle(input_.pop());
             is_receiving_ = false;
@@ -95,9 +96,9 @@ public:
 protected:
     link(hub& set, bool is_to_server, sender send)
         : hub_(set),
-          id_(set.documents().draw() | 1U),
+          id_(set.draw() | 1U),
           is_to_server_(is_to_server),
-          output_(set.config().setup),
+          output_(set.config().setup, set.draw()),
           input_(set.config().sizes()),
           send_(std::move(send)) {
         if (!send_) throw std::invalid_argument("a link needs a function that sends");
@@ -107,8 +108,9 @@ protected:
     virtual void on_hello(const received& hello) = 0;
     /// Any known kind that this class leaves. Returns the document that may have changed, or null.
     virtual library::pointer on_message(received& one) = 0;
-    /// Asks for a sync, since a change of the peer could not be merged.
-    virtual void on_failed_change(const std::string& name) = 0;
+    virtual bool is_client() const = 0;
+    /// Lets the client compare the document, since a change of the peer has not settled it.
+    virtual void ask_for_check(const std::string& name) = 0;
     virtual const write_check& check_for(std::string_view name) const = 0;
     /// The user to show beside an announcement for which the peer has named this one.
     virtual std::string user_for(std::string_view named) const = 0;
@@ -169,8 +171,11 @@ protected:
         known = reason;
         documents().note_changed(name);
     }
-    void clear_problem(const std::string& name) {
-        if (problems_.erase(name) != 0) documents().note_changed(name);
+    void clear_problem(std::string_view name) {
+        const auto found = problems_.find(name);
+        if (found == problems_.end()) return;
+        documents().note_changed(name);
+        problems_.erase(found);
     }
 
     hub& hub_;
@@ -191,6 +196,7 @@ private:
             end_for(failure);
         } catch (const storage::store_failure& failure) {
             end_for(failure);
+            if (has_watch_thrown_) throw;
         } catch (...) {
             end("an exception has interrupted the link");
             throw;
@@ -211,19 +217,30 @@ private:
     }
 
     void handle(received one) {
-        output_.owe(one.size);
-        if (output_.is_credit_due()) wake();
+        if (one.probe) {
+            output_.owe(*one.probe);
+            wake();
+        }
         if (!is_greeted_) {
             is_greeted_ = true;
             return on_hello(one);
         }
-        if (!is_known(one.kind)) return;
+        if (!is_known(one.kind) || one.kind == message_kind::probe) return;
         expect(!has_name(one.kind) || rights_.include(one.name)); // rule S10
         if (one.kind == message_kind::announce) return on_announce(one);
         if (one.kind == message_kind::server_ids) return on_peer_ids(one);
-        const library::pointer document =
-            one.kind == message_kind::change ? on_changes(one) : on_message(one);
-        if (document) document->store().call_watches();
+        if (const library::pointer document =
+                one.kind == message_kind::change ? on_changes(one) : on_message(one))
+            call_watches(*document);
+        if (has_name(one.kind) && !has_ended()) documents().close_if_absent(one.name);
+    }
+    void call_watches(open_document& document) {
+        try {
+            document.store().call_watches();
+        } catch (...) {
+            has_watch_thrown_ = true;
+            throw;
+        }
     }
 
     void on_announce(const received& one) {
@@ -249,14 +266,24 @@ private:
     library::pointer on_changes(received& changes) {
         const std::string& name = changes.name;
         const library::pointer document = documents().is_erased(name) ? nullptr : try_open(name);
-        bool has_failed = !document;
-        if (document) {
-            join(document->store().port(), changes);
-            for (sync_blob& delta : changes.parts)
-                if (!is_taken(document->take(id_, std::move(delta), check_for(name))))
-                    has_failed = true;
+        if (!document) {
+            ask_for_check(name);
+            return nullptr;
         }
-        if (has_failed && !has_ended()) on_failed_change(name);
+        store_core& store = document->store();
+        join(store.port(), changes);
+        bool needs_check = false;
+        for (sync_blob& delta : changes.parts) {
+            const std::uint64_t merges = store.port().merges();
+            const sync_outcome said = document->take(id_, std::move(delta), check_for(name));
+            // With one value that it cannot read, this side has dropped a whole field.
+            if (said > sync_outcome::unknown_fields) needs_check = true;
+            // A server that was behind may now have what it has refused of this side.
+            if (is_client() && store.port().merges() == merges &&
+                store.outbox().has(&unsent_update::is_remainder))
+                needs_check = true;
+        }
+        if (needs_check && !has_ended()) ask_for_check(name);
         return document;
     }
     /// Makes one delta of several, if all can be read whole (rule S14).
@@ -281,6 +308,7 @@ private:
     const char* reason_ = nullptr;
     std::runtime_error failure_{""}; ///< keeps a reason that is no literal
     bool is_mismatch_ = false;
+    bool has_watch_thrown_ = false;
     bool is_greeted_ = false;
     bool is_awake_ = false;
     bool is_receiving_ = false;

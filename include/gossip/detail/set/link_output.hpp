@@ -2,6 +2,7 @@
 #pragma once
 
 #include "../../../containers/function_ref.hpp"
+#include "../../../wire/mac.hpp"
 #include "messages.hpp"
 #include "setup.hpp"
 
@@ -9,6 +10,8 @@
 #include <cstddef>
 #include <cstdint>
 #include <list>
+#include <optional>
+#include <span>
 #include <utility>
 #include <vector>
 
@@ -16,16 +19,17 @@ namespace joinery::gossip::detail::sets {
 
 /// The messages that a link has yet to send, and the credit of both sides (rule S15).
 ///
-/// State      the queue; the bytes that the peer has not credited, and those that it is owed for.
-/// Invariant  a message begins to leave only while less than a window is not credited.
-/// Source     the flow control of HTTP/2 and QUIC.
+/// State      the queue; the bytes that the peer has not credited, and the probes among them.
+/// Invariant  a message begins to leave only while less than a window is not credited. A credit
+///            repeats the random token of a probe, so only a peer that reads can give one.
+/// Source     the flow control of HTTP/2; the PATH_CHALLENGE of QUIC.
 class link_output {
 public:
     /// Makes a message that has waited elsewhere; null if there is none.
     using late_source = containers::function_ref<message::pointer()>;
 
-    explicit link_output(const set_setup& setup)
-        : window_(setup.window), max_queue_(setup.max_queue) {}
+    link_output(const set_setup& setup, std::uint64_t secret)
+        : window_(setup.window), max_queue_(setup.max_queue), tokens_(secret, 0) {}
 
     bool empty() const { return queue_.empty(); }
     std::size_t change_bytes() const { return change_bytes_; }
@@ -40,13 +44,14 @@ public:
         bytes_like(*queue_.back()) += queue_.back()->size();
     }
     /// Throws link_failure.
-    void on_credit(std::uint64_t bytes) {
-        expect(bytes <= uncredited_);
-        uncredited_ -= wire::as_size(bytes);
+    void on_credit(std::uint32_t token) {
+        const auto last = std::ranges::find(probes_, token, &probe::token);
+        expect(last != probes_.end());
+        for (const probe& each : std::span(probes_.begin(), last + 1)) uncredited_ -= each.bytes;
+        probes_.erase(probes_.begin(), last + 1);
     }
-    /// Counts bytes of the peer as handled.
-    void owe(std::size_t bytes) { owed_ += bytes; }
-    bool is_credit_due() const { return owed_ >= (std::min)(window_, min_credit); }
+    /// The link has handled all of the peer's messages up to this probe.
+    void owe(std::uint32_t token) { owed_ = token; }
 
     /// All that may leave now. The queue and the late messages take turns.
     std::vector<std::byte> take(late_source late) {
@@ -56,14 +61,10 @@ public:
             if (!next) next = is_late_turn_ ? pop() : late();
             if (!next) break;
             is_late_turn_ = !is_late_turn_;
-            const std::size_t before = w.size();
-            next->write(w, count_++);
-            uncredited_ += w.size() - before;
+            write(*next, w);
         }
-        if (is_credit_due()) {
-            const varint_body credit{std::exchange(owed_, 0)};
-            message::with(message_kind::credit, {}, credit)->write(w, count_++);
-        }
+        if (const auto token = std::exchange(owed_, std::nullopt))
+            message::with(message_kind::credit, {}, *token)->write(w, count_++);
         return w.take();
     }
     /// The last message of a link, which needs no credit.
@@ -75,7 +76,23 @@ public:
     void clear() noexcept { queue_.clear(); }
 
 private:
-    static constexpr std::size_t min_credit = std::size_t{16} << 10U;
+    static constexpr std::size_t probe_interval = std::size_t{16} << 10U;
+
+    struct probe {
+        std::uint32_t token;
+        std::size_t bytes; ///< since the one before
+    };
+
+    void write(const message& next, wire::writer& w) {
+        const std::size_t before = w.size();
+        next.write(w, count_++);
+        uncredited_ += w.size() - before;
+        unprobed_ += w.size() - before;
+        if (unprobed_ < (std::min)(window_, probe_interval)) return;
+        const auto token = static_cast<std::uint32_t>(tokens_(++probe_count_, {}).lo);
+        probes_.push_back({token, std::exchange(unprobed_, 0)});
+        message::with(message_kind::probe, {}, token)->write(w, count_++);
+    }
 
     std::size_t& bytes_like(const message& one) {
         return one.kind() == message_kind::change ? change_bytes_ : other_bytes_;
@@ -94,7 +111,11 @@ private:
     std::size_t change_bytes_ = 0; ///< in the queue
     std::size_t other_bytes_ = 0;
     std::size_t uncredited_ = 0;
-    std::size_t owed_ = 0;
+    std::size_t unprobed_ = 0;
+    wire::mac tokens_;
+    std::uint64_t probe_count_ = 0;
+    std::vector<probe> probes_; ///< that have had no credit
+    std::optional<std::uint32_t> owed_;
     std::uint32_t count_ = 0;
     bool is_late_turn_ = false; ///< not at first, since the hello is in the queue
 };

@@ -32,6 +32,8 @@ enum class message_kind : std::uint8_t {
     announce,
     reply,
     credit,
+    probe,
+    idle,
     server_ids,
     close,
 };
@@ -39,6 +41,13 @@ enum class message_kind : std::uint8_t {
 inline bool is_known(message_kind kind) { return kind <= message_kind::close; }
 inline bool has_name(message_kind kind) {
     return kind >= message_kind::push && kind <= message_kind::announce;
+}
+
+/// Whether more questions about the same document are likely to follow this one, so that the
+/// server keeps it open until `idle` (rule S2). `size` is that of the message's body.
+inline bool keeps_document_open(message_kind kind, std::size_t size) {
+    constexpr std::size_t large_push = 4096;
+    return kind == message_kind::request || (kind == message_kind::push && size >= large_push);
 }
 
 /// The first byte of a reply.
@@ -129,6 +138,9 @@ struct announce_body {
 class message {
 public:
     using pointer = std::shared_ptr<const message>;
+
+    /// The least bytes of length and checksum.
+    static constexpr std::size_t overhead = 5;
 
     /// `name` counts only for a kind that has one.
     static pointer of(message_kind kind, std::string_view name, bytes_view rest = {}) {

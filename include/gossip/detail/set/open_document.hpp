@@ -95,12 +95,14 @@ public:
     /// What it counts as in the cache.
     std::size_t weight() const { return (std::max)(store().record().bytes().size(), min_weight); }
     /// The state in its nested form, unless that has more bytes.
-    std::optional<sync_blob> whole(std::size_t max_bytes) const {
+    std::optional<sync_blob> whole(std::size_t max_bytes) {
         // A snapshot holds the state once, and an unsent update may repeat all of it.
         if (store().record().snapshot_size() > 2 * max_bytes + min_weight) return std::nullopt;
+        if (state_bytes_ > max_bytes) return std::nullopt;
         if (is_empty()) return sync_blob{};
         const std::vector<std::byte> stored = store().typed().encode_state({});
-        if (stored.size() > max_bytes) return std::nullopt;
+        state_bytes_ = stored.size();
+        if (state_bytes_ > max_bytes) return std::nullopt;
         return sync_blob{{stored.begin() + value_header_size, stored.end()}};
     }
 
@@ -169,6 +171,7 @@ private:
             return catalogue_->folder().save_torn(record, request.bytes);
         its.is_in_doubt = true;
         fingerprint_.reset();
+        state_bytes_ = 0;
         storage::store_result result =
             catalogue_->folder().write(request.what, record, request.bytes);
         its.is_in_doubt = !result.ok();
@@ -263,6 +266,7 @@ private:
     state_type::opened opened_;
     sync_server server_;
     std::optional<wire::digest> fingerprint_; ///< until the next write
+    std::size_t state_bytes_ = 0;             ///< likewise; 0 if unknown
     link_id origin_ = no_link;
     bool is_merge_known_ = false; ///< the entry that is being stored changes nothing
     ending ending_ = ending::erased;

@@ -5,6 +5,7 @@
 #include "link.hpp"
 #include "row_index.hpp"
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -13,6 +14,7 @@
 #include <string_view>
 #include <utility>
 #include <variant>
+#include <vector>
 
 namespace joinery::gossip::detail::sets {
 
@@ -46,10 +48,16 @@ public:
     serving_link(hub& set, peer_permissions peer, sender send)
         : link(set, peer.is_server, std::move(send)),
           user_(std::move(peer.user)),
-          salt_(static_cast<std::uint32_t>(documents().draw())) {
+          salt_(static_cast<std::uint32_t>(set.draw())) {
         if (user_.size() > max_text)
             throw std::invalid_argument("permissions::user has at most 255 bytes");
         rights_ = std::move(peer.rights);
+        const auto lets_write = [](const auto& each) {
+            return !each.first.empty() && each.second >= right::write;
+        };
+        // Otherwise all users would be one account, and could upload each other's changes (S18).
+        if (user_.empty() && std::ranges::any_of(rights_.all(), lets_write))
+            throw std::invalid_argument("permissions that let write in `rights` need a `user`");
         if (peer.accept)
             accept_ = [&set, accept = std::move(peer.accept)](auto name, auto state, auto& news) {
                 return set.without_flush([&] { return accept(name, state, news); });
@@ -94,6 +102,7 @@ private:
         return made;
     }
 
+    bool is_client() const override { return false; }
     bool can_handle_more() const override { return !output_.is_backed_up(); }
     const write_check& check_for(std::string_view name) const override {
         static const write_check refuse_all = [](auto&&...) { return false; };
@@ -108,6 +117,7 @@ private:
     }
     void drop_work() noexcept override {
         stale_.clear();
+        kept_open_.clear();
         rows_.reset();
     }
 
@@ -117,12 +127,13 @@ private:
         expect(hello.kind == message_kind::client_hello);
         expect(decoded<varint_body>(hello.rest()).value >= link_version);
     }
-    void on_failed_change(const std::string& name) override {
+    void ask_for_check(const std::string& name) override {
         queue(message::of(message_kind::stale, name));
     }
     library::pointer on_message(received& one) override {
         switch (one.kind) {
             case message_kind::compare: on_compare(decoded<compare_body>(one.rest())); break;
+            case message_kind::idle: kept_open_.clear(); break;
             case message_kind::erase: on_erase(one.name); break;
             case message_kind::fetch: on_fetch(one); break;
             case message_kind::push:
@@ -139,7 +150,7 @@ private:
             return rows_.reset();
         }
         if (!rows_) rows_ = std::make_unique<row_index>(documents(), rights_, salt_);
-        const merkle::responder responder(id_, row_index::limits);
+        const merkle::responder responder(salt_, row_index::limits);
         compare_body answers;
         for (const sync_blob& frame : asked.frames) {
             merkle::responder::answer answer = responder.receive(rows_->index(), frame.bytes, 0);
@@ -174,6 +185,7 @@ private:
     library::pointer on_write(received& one) {
         library::pointer document = open_or_reply(one.name);
         if (!document) return nullptr;
+        if (keeps_document_open(one.kind, one.size)) keep_open(document);
         const write_check& check = check_for(one.name);
         if (one.kind == message_kind::request) {
             reply(verdict::answered, document->answer(id_, one.rest(), check));
@@ -184,14 +196,22 @@ private:
         return document;
     }
 
+    /// Else the sessions of several links could close each other's documents at each request.
+    void keep_open(const library::pointer& document) {
+        std::erase(kept_open_, document);
+        if (kept_open_.size() == 2 * hub_.config().setup.sessions)
+            kept_open_.erase(kept_open_.begin());
+        kept_open_.push_back(document);
+    }
+
     /// Null if it has replied.
     library::pointer open_or_reply(const std::string& name) {
         const bool is_erased = documents().is_erased(name);
         library::pointer document = is_erased ? nullptr : try_open(name);
-        if (!document)
-            reply(is_erased ? verdict::erased : verdict::unavailable);
-        else
+        if (document)
             clear_problem(name);
+        else
+            reply(is_erased && !hub_.may_be_denied(name) ? verdict::erased : verdict::unavailable);
         return document;
     }
     void reply(verdict said, bytes_view rest = {}) {
@@ -206,6 +226,7 @@ private:
     std::uint32_t salt_;
     unique_queue<std::string, std::monostate> stale_;
     std::unique_ptr<row_index> rows_;
+    std::vector<library::pointer> kept_open_; ///< the least recently asked for first
     bool has_compared_ = false;
 };
 

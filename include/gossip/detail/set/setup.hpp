@@ -6,16 +6,14 @@
 
 #include <cstddef>
 #include <memory>
-#include <random>
 
 namespace joinery::gossip::detail::sets {
 
 /// Bytes that a link may have sent without credit. A peer that sends beyond it is cut off.
 inline constexpr std::size_t max_window = std::size_t{256} << 10U;
 
-/// The second argument of a document_set, like that of a stored_document.
+/// The second argument of a document_set in a test.
 struct set_setup {
-    set_setup(const std::random_device& unused) : documents(unused) {}
     set_setup(test_seed seed) : documents(seed) {}
 
     document_setup documents;

@@ -53,6 +53,8 @@ public:
     sync_outcome outcome() const { return entries_ ? entries_->outcome() : outcome_; }
     /// After the end: whether it has stopped before all but the remainder was tried.
     bool is_cut_short() const { return is_cut_short_; }
+    /// After the end: whether the server has all of them that are not in the remainder.
+    bool is_whole() const { return is_comparison_whole_ && has_read_all_ && !is_cut_short_; }
 
     /// The delta of the next message. At the end it marks the updates, and returns nothing.
     std::optional<sync_blob> next(store_core& store) {
@@ -153,7 +155,7 @@ private:
             result.remainder = entries_->remainder(still_refused);
             result.replaced = entries_->replaced_by_remainder(still_refused);
         }
-        if (is_comparison_whole_ && has_read_all_ && !is_cut_short_) {
+        if (is_whole()) {
             for (const unsent_update& each : covered_.updates.all())
                 if (each.is_remainder() || each.numbers.last > store.last_with_unknown_fields())
                     result.delivered.add(each);

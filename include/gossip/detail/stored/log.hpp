@@ -65,7 +65,6 @@ public:
     }
     /// The first write stores them. Precondition: there has been none.
     void add_servers(std::span<const std::byte> ids) { record_.add_servers(ids); }
-    void note_sent(update_range numbers) { record_.note_sent(numbers); }
     void replace(document_record next) {
         write_whole(next.bytes());
         record_ = std::move(next);

@@ -12,7 +12,6 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
-#include <optional>
 #include <span>
 #include <string>
 #include <utility>
@@ -112,15 +111,6 @@ public:
         apply(entry, bytes_.size());
     }
 
-    /// Takes sent updates out of the outbox ahead of their mark.
-    /// Precondition: their numbers follow those of waiting_mark(), if there is one.
-    void note_sent(update_range numbers) {
-        outbox_.remove(numbers);
-        waiting_mark_ = {waiting_mark_ ? waiting_mark_->first : numbers.first, numbers.last};
-    }
-    /// The updates that are noted as sent, and that the bytes still list as unsent.
-    const std::optional<update_range>& waiting_mark() const { return waiting_mark_; }
-
     /// Adds server ids that need no write of their own, and that bring no compaction nearer.
     void add_servers(bytes_view ids) {
         const std::size_t size_before = bytes_.size();
@@ -180,10 +170,7 @@ private:
                 servers_offset_ = payload_offset;
                 servers_size_ = entry.payload.size();
                 break;
-            case kind::sent:
-                outbox_.remove(entry.numbers);
-                if (waiting_mark_ == entry.numbers) waiting_mark_.reset();
-                break;
+            case kind::sent: outbox_.remove(entry.numbers); break;
             case kind::refused: outbox_.set_status(entry.numbers, update_status::refused); break;
             case kind::partial: outbox_.set_status(entry.numbers, update_status::partial); break;
             case kind::merged: break;
@@ -233,7 +220,6 @@ private:
     std::vector<std::byte> bytes_;
     std::size_t snapshot_size_ = 0;
     document_outbox outbox_;
-    std::optional<update_range> waiting_mark_;
     std::uint64_t token_ = 0;
     std::uint64_t last_number_ = 0;
     std::size_t servers_offset_ = 0;

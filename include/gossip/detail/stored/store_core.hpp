@@ -83,7 +83,6 @@ public:
     }
     std::uint64_t draw() { return random_.next(); }
     const store_port& typed() const { return typed_; }
-    /// While it has an observer, the marks of sent updates wait for store_waiting_mark().
     void observe(store_observer* observer) { observer_ = observer; }
 
     const document_record& record() const { return log_.record(); }
@@ -202,19 +201,12 @@ public:
 
     void mark_sent(update_range numbers) {
         if (outbox().within(numbers).empty()) return;
-        if (observer_ == nullptr) return append({kind::sent, numbers}, folding::never);
-        const std::optional<update_range> waiting = record().waiting_mark();
-        if (waiting && waiting->last + 1 != numbers.first) store_waiting_mark();
-        follow({kind::sent, numbers}, [&] {
-            for (const unsent_update& each : outbox().within(numbers))
-                tell(kind::sent, record().delta_of(each));
-            log_.note_sent(numbers);
-        });
-    }
-    /// If a crash loses that mark, its updates are only sent again.
-    void store_waiting_mark() {
-        if (const auto numbers = record().waiting_mark())
-            append({kind::sent, *numbers}, folding::never);
+        compact_if_due(folding::never); // from here on, the deltas keep their offsets
+        const document_outbox::updates listed = outbox().within(numbers);
+        std::vector<unsent_update> sent;
+        if (observer_ != nullptr) sent.assign(listed.begin(), listed.end());
+        append_as_is({kind::sent, numbers});
+        for (const unsent_update& each : sent) tell(kind::sent, record().delta_of(each));
     }
     void mark(update_range numbers, update_status status) {
         const auto differs = [&](const unsent_update& each) { return each.status != status; };
@@ -296,13 +288,12 @@ private:
 
     void append(const document_entry& entry, folding may_fold) {
         compact_if_due(may_fold);
-        follow(entry, [&] { log_.append(entry); });
+        append_as_is(entry);
     }
-    /// Keeps what is known about the unsent updates in step with an entry that `apply` applies.
-    void follow(const document_entry& entry, containers::function_ref<void()> apply) {
+    void append_as_is(const document_entry& entry) {
         try {
             values_.follow(entry);
-            apply();
+            log_.append(entry);
         } catch (...) {
             values_.forget_base();
             throw;

@@ -68,8 +68,12 @@ public:
         if (!failed_write_.empty()) return failed_write_;
         return meaning_of(outcome_).reason;
     }
-    /// Whether this program has fields that the server's lacks.
-    bool has_extra_fields() const { return comparison_.has_extra_fields(); }
+    /// The worst so far.
+    sync_outcome outcome() const { return outcome_; }
+    /// After the end: whether the server has all leftovers, but for those that it has refused.
+    bool has_sent_leftovers() const { return has_sent_leftovers_; }
+    /// After the end: whether so many leftovers were refused that it has not tried all.
+    bool is_cut_short() const { return is_cut_short_; }
 
 private:
     enum class phase : std::uint8_t {
@@ -165,9 +169,10 @@ private:
         std::optional<sync_blob> delta = leftovers_->next(store);
         note(leftovers_->outcome());
         if (delta) return send(store, std::move(*delta));
-        const bool is_cut_short = leftovers_->is_cut_short();
+        is_cut_short_ = leftovers_->is_cut_short();
+        has_sent_leftovers_ = leftovers_->is_whole();
         leftovers_.reset();
-        if (is_cut_short) return finish(store);
+        if (is_cut_short_) return finish(store);
         phase_ = phase::pushing_last;
     }
     void finish(const store_core& store) {
@@ -278,6 +283,8 @@ private:
     std::size_t idle_replies_ = 0;
     unsigned repeats_ = 0; ///< of the comparison
     bool has_pushed_ = false;
+    bool has_sent_leftovers_ = false;
+    bool is_cut_short_ = false;
     sync_outcome outcome_ = sync_outcome::ok; ///< the worst so far
 };
 
