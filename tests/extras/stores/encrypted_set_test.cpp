@@ -259,6 +259,7 @@ TEST_CASE_FIXTURE(keyed_folder, "a change of key may be cut off at any call, and
             storage::basic_file_backend("/set", 10'000, disk.files()), how));
     };
     fill(start_on(filled, old_key));
+    const std::string both = new_key + old_key;
     bool has_struck = true;
     for (std::uint64_t call = 1; has_struck; ++call)
         for (const std::string& kept : {new_key, old_key}) {
@@ -267,12 +268,12 @@ TEST_CASE_FIXTURE(keyed_folder, "a change of key may be cut off at any call, and
             disk.roll_back(filled);
             disk.stop_after(call);
             try {
-                start_on(disk, new_key + old_key);
+                start_on(disk, both);
             } catch (const store_failure&) { // NOLINT(bugprone-empty-catch)
             }
             has_struck = disk.is_stopped();
             disk.cut_power();
-            start_on(disk, kept + old_key + new_key);
+            start_on(disk, kept + both);
             disk.cut_power();
             check_filled(start_on(disk, kept));
         }
