@@ -166,6 +166,44 @@ SYNC: Tables = {
     "the pause for a compaction": stored_cost("the update that compacts"),
 }
 
+
+def beside_automerge(row: str, decimals: int | None = None) -> Line:
+    rows = at_o2(*each(row + ", {}", ("Joinery", "automerge-repo")))
+    return [Figure((one,), decimals) for one in rows]
+
+
+def set_traffic(scene: str) -> Line:
+    total_bytes, trips = at_o2(f"set, {scene}: bytes", f"set, {scene}: round trips")
+    return [*fixed(0, total_bytes), *fixed(1, trips)]
+
+
+def by_document_size(row: str, scale: float = 1) -> Line:
+    rows = at_o2(*each("set, {}: " + row, ("300 B", "20 KB", "200 KB")))
+    return [Figure((one,), scale=scale) for one in rows]
+
+
+DOCUMENT_SETS: Tables = {
+    "bytes of a reconnect": beside_automerge("set of 1,000, all equal: bytes", 0),
+    "bytes of a first download": beside_automerge("set of 1,000, first download: bytes"),
+    "its round trips": beside_automerge("set of 1,000, first download: round trips"),
+    "its CPU time in all": beside_automerge("set of 1,000, first download: CPU"),
+    "a keystroke's bytes, for the": beside_automerge("set, one reader: writer's bytes", 0),
+    "a keystroke's bytes, for each": beside_automerge("set, one reader: reader's bytes", 0),
+    "its CPU time, with": beside_automerge("set, one reader: CPU of a keystroke"),
+    "a reconnect, all equal": set_traffic("all equal"),
+    "one changed on the server": set_traffic("1 changed on the server"),
+    "100 changed on the server": set_traffic("100 changed on the server"),
+    "a first download": set_traffic("first download"),
+    "a first upload": set_traffic("first upload"),
+    "heap with 10,000": at_o2("set on files: heap with 100 busy documents"),
+    "wall time to download": [
+        Figure((*at_o2("set on files: wall time of a first download of 1,000"),), scale=0.001)
+    ],
+    "CPU time of a keystroke": by_document_size("CPU of a keystroke"),
+    "the same if the document": by_document_size("CPU of a keystroke beyond the cache"),
+    "most of a download": by_document_size("download before a keystroke is saved", 0.001),
+}
+
 ON_TEN = "sockets, 10 nodes: {}, JSON"
 ON_FIFTY = "sockets, 50 nodes: {} over the better peer's, JSON"
 BESIDE_GOSSIP = {
@@ -607,7 +645,7 @@ README: Tables = {
 }
 
 PAGES = {
-    "docs/performance.md": APPS | MERKLE | SYNC | GOSSIP | CRDTS | MOVES_AND_UNDO,
+    "docs/performance.md": APPS | MERKLE | SYNC | DOCUMENT_SETS | GOSSIP | CRDTS | MOVES_AND_UNDO,
     "docs/compile-times.md": COMPILING,
     "docs/checkpointer/performance.md": CHECKPOINTER | KEYED_STATE | CONSUMER,
     "docs/extras/performance.md": JOBS | REPLICAS | SHARDS | OTHER_EXTRAS,
