@@ -201,6 +201,21 @@ TEST_CASE("set: a removed value that another server brings during a session goes
     }
 }
 
+TEST_CASE("set: a change from another server that this one does not take is synced") {
+    peer phone(1), first(2), second(3);
+    int calls = 0;
+    const auto all_but_the_first = [&](auto, const app&, const app&) { return ++calls > 1; };
+    cable one(phone, first);
+    cable two(phone, second,
+              {.user = "anna", .everywhere = right::write, .accept = all_but_the_first});
+    one.rest();
+    two.rest();
+    first.write(1);
+    one.rest();
+    two.rest();
+    CHECK(marks_of(second.state()) == marks{1});
+}
+
 TEST_CASE("set: poll_changed tells when a server refuses an import, and when one accepts it") {
     peer phone(1), server(2);
     phone.document()->merge(peer(3).write(1));

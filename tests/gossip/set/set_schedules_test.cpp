@@ -161,6 +161,7 @@ private:
     /// Calls f, which has to throw document_erased if and only if the document is gone.
     void write(machine& at, mark number, bool is_gone, const std::function<void()>& f) {
         const std::string_view name = world_.edits[number].name;
+        world_.edits[number].is_futile = is_gone;
         net_.call(at, [&] {
             try {
                 f();

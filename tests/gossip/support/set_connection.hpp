@@ -144,6 +144,8 @@ private:
             const edit& its = world_.edits[node];
             if (its.author != client.at.number || !its.parent || nodes.contains(*its.parent))
                 continue;
+            // It is pushed first if another server has brought a node that lies below it (rule D8).
+            if (its.is_on_server) continue;
             ++world_.counts["nodes sent after their parents"];
             expect(nodes_of(state).contains(*its.parent) || world_.edits[*its.parent].was_discarded,
                    "a node has overtaken its parent", name);

@@ -70,6 +70,7 @@ struct edit {
     bool is_forbidden = false; ///< each server refuses it
     bool may_split = false;    ///< it may travel in entries, and so arrive in part
 
+    bool is_futile = false; ///< its document is gone, so nothing may store it
     app delta = {};
     std::optional<mark> parent = {}; ///< of the node that it adds to the outline
     bool is_admitted = false;        ///< by an accept function, or its author is a server
@@ -100,6 +101,7 @@ public:
         its.delta.marks = put(state.marks, self, number, std::string(padding, 'x'));
         if (padding == 0) change_a_field(number, state, self);
 
+        if (its.is_futile) return its.delta;
         app& all = all_[its.name];
         const std::size_t before = all.marks.size();
         crdt::merge(all, its.delta);

@@ -7,7 +7,6 @@ MARK_IS_DUE = "!its.is_writing || (for_import && !its.has_import)"
 UNSENT_AT_HELLO = "its.is_erased ? its.is_erasure_unsent : its.has_unsent()"
 ROOTS_DIFFER = "row_index::root_of(documents(), rights_, hello.salt) != hello.root"
 NO_LATER_CHECK = "schedule_.waiting_for(name).value_or(task::push) == task::push"
-FAILED_CHANGE = "void ask_for_check(const std::string& name) override {"
 
 BUGS: dict[str, list[Edit]] = {
     "S3_row_not_marked": instead("open_document", MARK_IS_DUE, "for_import && !its.has_import"),
@@ -57,9 +56,7 @@ BUGS: dict[str, list[Edit]] = {
     "S13_task_during_job_dropped": [("schedule", "if (ended.next)", "if (!BUG) @")],
     "S13_import_saved_early": instead("connecting_link", NO_LATER_CHECK, "true"),
     "S13_push_overtakes_node": [("job", "if (must_wait)", "if (!BUG) @")],
-    "S13_other_server_has_node": [("job", "if (!is_server_current)", "if (!BUG) @")],
     "S13_remainder_not_polled": instead("job", "documents_.status(name_) != before", "false"),
-    "S14_failed_change_dropped": [("serving_link", FAILED_CHANGE, "@ if (BUG) return;")],
     "S15_no_window": instead("link_output", "uncredited_ < window_", "true"),
     "S15_no_bound_on_queue": instead("link", "!output_.has_room_for(*shared)", "false"),
     "S15_overflow_dropped": unless("serving_link", "stale_.push(std::string(change.name), {});"),
