@@ -85,7 +85,8 @@ inline void on_files(const arguments& given, figures& measured) {
     require_equal(reader, server, count);
 
     const std::string name = name_of(0);
-    connection writers_link(writer, server, {.rights = {{name, gossip::right::write}}});
+    connection writers_link(writer, server,
+                            {.user = "anna", .rights = {{name, gossip::right::write}}});
     writers_link.run();
     const auto keystroke = [&] {
         type(*writer.open(name), "x");

@@ -78,7 +78,7 @@ inline void large_set(const arguments& given, figures& measured) {
     server.set.reset();
     phase(measured, "start", 1, [&] { server.restart(); });
     phase(measured, "serve-folder", 1,
-          [&] { serve({.rights = {{"u0007/", gossip::right::write}}}); });
+          [&] { serve({.user = "anna", .rights = {{"u0007/", gossip::right::write}}}); });
     phase(measured, "serve-all", 1, [&] { serve(write_everywhere); });
     measure_sync(measured, "equal", 1, device, server);
     phase(measured, "first-write", 1, [&] { set_field(*server.set, 0, "s"); });
