@@ -140,12 +140,13 @@ private:
         return true;
     }
     void check_parents(std::string_view name, const app& state, const std::set<mark>& nodes) {
+        // A session pushes first if another server has brought a node below a pending one (D8).
+        if (std::ranges::any_of(nodes, [&](mark node) { return world_.edits[node].is_on_server; }))
+            return;
         for (const mark node : nodes) {
             const edit& its = world_.edits[node];
             if (its.author != client.at.number || !its.parent || nodes.contains(*its.parent))
                 continue;
-            // It is pushed first if another server has brought a node that lies below it (rule D8).
-            if (its.is_on_server) continue;
             ++world_.counts["nodes sent after their parents"];
             expect(nodes_of(state).contains(*its.parent) || world_.edits[*its.parent].was_discarded,
                    "a node has overtaken its parent", name);
