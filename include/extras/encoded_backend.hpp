@@ -121,7 +121,8 @@ private:
         try {
             frames.read(codec_, record);
         } catch (const storage::store_failure&) {
-            if (salvages && record_frames::salvage(codec_, record)) return std::nullopt;
+            if (salvages && record_frames::salvage(codec_, record, note_.has_key()))
+                return std::nullopt;
             throw;
         }
         if (salvages && frames.is_torn && !frames.is_stale) return std::nullopt;
@@ -142,7 +143,8 @@ private:
         for (const std::string& name : stale) {
             storage::stored_record record = read_readable(name);
             decode(record, on_damage::salvage);
-            record.is_damaged ? rewrite_damaged(record) : rewrite(record);
+            const bool is_whole = !record.is_damaged && record.undecoded.empty();
+            is_whole ? rewrite(record) : rewrite_with_undecoded(record);
             release(name);
         }
         note_.store(inner_);
@@ -180,9 +182,9 @@ private:
         const storage::store_request write{0, kind::replace, record.name, record.bytes};
         record.born = born_of(perform({&write, 1}).front());
     }
-    void rewrite_damaged(storage::stored_record& record) {
+    void rewrite_with_undecoded(storage::stored_record& record) {
         const storage::store_request write{0, kind::replace, record.name,
-                                           detail::record_frames::still_damaged(codec_, record)};
+                                           detail::record_frames::with_undecoded(codec_, record)};
         note_.before_write(inner_, codec_, write.bytes);
         record.born = born_of(inner_.perform({&write, 1}).front());
     }

@@ -219,15 +219,55 @@ TEST_CASE_FIXTURE(keyed_folder, "an encrypted set is salvaged, also a second tim
     CHECK_FALSE(shows_secret());
 }
 
-TEST_CASE_FIXTURE(keyed_folder, "a torn write of an encrypted document is dropped") {
+/// A whole frame, and then heads of frames. One of these ends where a file does, if that has
+/// between `trailer` and `trailer + heads` more bytes.
+std::string like_frames(std::uint64_t trailer, std::uint64_t heads) {
+    extras::detail::record_frames frames{.link = std::string(16, 'x')};
+    std::string text = frames.link;
+    text += extras::detail::text_view(frames.add({}, "name", std::vector<std::byte>(1)));
+    for (std::uint64_t left = heads; left > 0; --left) {
+        const std::uint64_t size = 13 * left + trailer - 28;
+        wire::writer w;
+        w.fixed64(size);
+        w.fixed32(static_cast<std::uint32_t>(wire::mix(~size)));
+        text += extras::detail::text_view(w.bytes());
+    }
+    return text;
+}
+
+TEST_CASE_FIXTURE(keyed_folder, "no value or name makes a plain record pass for an encoded one") {
+    std::string name = "name", word = "word";
+    SUBCASE("a value") { word = like_frames(0, 200); }
+    SUBCASE("a name") { name = like_frames(22, 16); }
+    {
+        word_set set(storage::file_backend{folder});
+        add(set, name, word);
+    }
+    start(new_key + plain);
+    CHECK(start(new_key).open(name)->state().contains(word));
+}
+
+TEST_CASE_FIXTURE(keyed_folder, "an encrypted file that has become garbage is damage") {
+    fill(start(old_key));
+    SUBCASE("a document") { write_file(a_document(), std::string(100, 'g')); }
+    SUBCASE("the catalogue") { write_file(folder / "catalogue", std::string(100, 'g')); }
+    CHECK(word_set::salvage(backend(new_key + old_key)).torn_bytes() >= 100);
+    word_set set = start(new_key);
+    for (const std::string& name : names) CHECK_NOTHROW(set.open(name));
+}
+
+TEST_CASE_FIXTURE(keyed_folder, "a torn write of an encrypted document is dropped, and counted") {
     fill(start(old_key));
     std::filesystem::resize_file(a_document(), std::filesystem::file_size(a_document()) - 5);
+    std::string key = old_key;
+    SUBCASE("under its key") {}
+    SUBCASE("after a change of key") { start((key = new_key) + old_key); }
     {
-        word_set set = start(old_key);
+        word_set set = start(key);
         for (const std::string& name : names) add(set, name, "secret two");
         CHECK(set.torn_bytes() > 0);
     }
-    check_filled(start(old_key));
+    check_filled(start(key));
 }
 
 TEST_CASE_FIXTURE(keyed_folder, "while the file of keys is missing, a set throws store_failure") {

@@ -36,6 +36,8 @@ public:
         if (stored && storage::is_encoded(*stored) && decodes(*stored, how)) bytes_ = stored->bytes;
     }
 
+    /// Whether it notes anything, which the ring has then been able to decode.
+    bool has_key() const { return !bytes_.empty(); }
     bool is_current(const codec& how) const { return !bytes_.empty() && how.is_current(value()); }
     /// Precondition: it notes a key.
     bool has_key_of(const codec& how, const storage::stored_record& stored) const {

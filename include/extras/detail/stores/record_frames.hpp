@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../../storage/detail/shared/log_frame.hpp"
 #include "../../../storage/records.hpp"
 #include "../../../storage/store_failure.hpp"
 #include "../../../wire/hash.hpp"
@@ -67,15 +68,15 @@ struct record_frames {
         }
         return has_frame;
     }
-    /// Encodes a salvaged record anew, so that it stays damaged. The first frame has what was
-    /// readable. The second has all the former bytes, and a wrong digest.
-    static std::vector<std::byte> still_damaged(const codec& how,
-                                                const storage::stored_record& salvaged) {
+    /// Encodes a record anew, so that it stays damaged or torn. The first frame has what was
+    /// readable. The second has the undecoded bytes, and a wrong digest or none.
+    static std::vector<std::byte> with_undecoded(const codec& how,
+                                                 const storage::stored_record& record) {
         record_frames frames;
-        std::vector<std::byte> all = frames.add(how, salvaged.name, salvaged.bytes);
-        const std::vector<std::byte> former = frames.add(how, salvaged.name, salvaged.undecoded);
-        all.insert(all.end(), former.begin(), former.end());
-        std::ranges::fill(std::span(all).last(tail), std::byte{0xff});
+        std::vector<std::byte> all = frames.add(how, record.name, record.bytes);
+        const std::vector<std::byte> former = frames.add(how, record.name, record.undecoded);
+        all.insert(all.end(), former.begin(), former.end() - tail);
+        if (record.is_damaged) all.resize(all.size() + tail, std::byte{0xff});
         return all;
     }
 
@@ -105,11 +106,10 @@ struct record_frames {
         throw failure(record, wrong);
     }
 
-    /// Whether damage has hit the marker, so that read() would take the frames for plain bytes. A
-    /// plain record may hold frames in a value, but neither begins with zeros nor ends in a frame.
+    /// Whether damage has hit the marker, so that read() would take the frames for plain bytes.
     static bool has_lost_marker(const storage::stored_record& record) {
         const std::string_view all = text_view(record.bytes);
-        if (has_marker(all)) return false;
+        if (has_marker(all) || begins_as_plain_log(record.bytes)) return false;
         const bool is_zeroed = has_zeros_for_marker(all);
         for (std::size_t at = storage::encoded_marker.size(); at < all.size(); ++at) {
             const std::size_t size = size_at(all, at);
@@ -118,12 +118,13 @@ struct record_frames {
         return false;
     }
     /// For a record that read() cannot take: decodes in place each frame whose digest holds, with
-    /// zeros for the other bytes. False, without a change, if the record is not damaged.
+    /// zeros for the other bytes. False, without a change, if the record is not damaged, or shows
+    /// no trace of a frame and is not `known` to be encoded.
     /// Throws storage::store_failure if such a frame does not decode, as under a wrong key.
-    static bool salvage(const codec& how, storage::stored_record& record) try {
+    static bool salvage(const codec& how, storage::stored_record& record, bool known = false) try {
         const std::string_view stored = text_view(record.bytes);
         const std::size_t first = storage::encoded_marker.size();
-        bool is_encoded = has_marker(stored) || has_zeros_for_marker(stored);
+        bool is_encoded = known || has_marker(stored) || has_zeros_for_marker(stored);
         bool has_gap = stored.size() <= first || !stored.starts_with(storage::encoded_marker);
         // The first frame follows the right marker, whatever has become of the stored one.
         const std::string mended = std::string(stored).replace(0, first, storage::encoded_marker);
@@ -164,6 +165,13 @@ private:
         const std::string_view marker = storage::encoded_marker;
         return all.size() >= marker.size() &&
                (all.substr(0, 4) == marker.substr(0, 4) || all.substr(4, 4) == marker.substr(4));
+    }
+    /// As the record of a document and the catalogue of a set do. Any writer can put bytes that
+    /// look like frames into the rest of those.
+    static bool begins_as_plain_log(std::span<const std::byte> bytes) {
+        constexpr std::uint64_t of_document = 1, of_catalogue = 2; // their first links
+        const auto first = storage::detail::log_frame::at(bytes, 0);
+        return first && (first->follows(of_document) || first->follows(of_catalogue));
     }
     static std::size_t link_size_at(std::size_t at) {
         return at < tail ? storage::encoded_marker.size() : tail;
