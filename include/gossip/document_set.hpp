@@ -124,8 +124,8 @@ public:
     /// Opens the set, which is empty at first. The backend is a storage::file_backend, or an
     /// extras::encoded_backend around one.
     ///
-    /// Throws document_damaged if its catalogue is, storage::store_failure if that cannot be read,
-    /// and std::invalid_argument for a hash_key.
+    /// It reads the catalogue, and the files that this does not list yet. Throws document_damaged if
+    /// one is, storage::store_failure if one cannot be read, std::invalid_argument for a hash_key.
     explicit document_set(detail::sets::set_backend backend, const set_options& options = {})
         : document_set(std::move(backend), test_seed{wire::random_seed()}, options) {}
     /// The same with a test_seed, for a test that must repeat. Use another one at each start.
@@ -157,12 +157,13 @@ public:
     }
     /// How many bytes could not be read, of the catalogue and of the documents opened so far.
     std::size_t torn_bytes() const { return documents().lost_bytes(); }
-    /// The documents that salvage() has found damaged or missing.
+    /// The documents that salvage() has found damaged or missing, also later in this run. One
+    /// that it could not read or rewrite still fails to open.
     std::vector<std::string> salvaged_names() const { return documents().salvaged_names(); }
-    /// The files in which salvage() has found no name of a document. They stay as they are.
+    /// The files that salvage() could not assign to a document. They stay as they are.
     std::vector<std::string> stray_records() const { return documents().stray_records(); }
 
-    /// The document of that name; an empty one if it is absent or erased. It writes nothing.
+    /// The document of that name; an empty one if it is absent or erased. It creates none.
     /// Throws as the constructor of a stored_document does.
     handle open(std::string_view name) {
         auto opened = hub_->open(name);
@@ -199,7 +200,7 @@ public:
     }
     /// What the others have announced for the name.
     std::vector<document_announcement> announcements(std::string_view name) const {
-        return hub_->announcements().of_others(name);
+        return hub_->announcements_of(name);
     }
 
     /// The link of a device to its server, which it trusts.
@@ -234,8 +235,8 @@ public:
         const std::vector<std::uint64_t>& ids = hub_->owner().servers;
         return ids.empty() ? 0 : ids.front();
     }
-    /// Lets the next link merge this set with that of any server, as any user. All documents count
-    /// as unsent until then.
+    /// Lets the next link merge this set with that of any server, as any user. It ends the
+    /// connecting links, and all documents and erasures count as unsent again.
     void forget_server() { hub_->forget_server(); }
 
 private:

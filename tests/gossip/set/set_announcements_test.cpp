@@ -89,6 +89,12 @@ TEST_CASE_FIXTURE(room, "set: poll_changed tells of announcements on a name with
         rest(annas, berts);
         CHECK(bert.changed() == strings{"lobby"});
     }
+    anna->announce("lobby", "shown before a poll");
+    rest(annas, berts);
+    REQUIRE(shown(bert, "lobby").size() == 1);
+    anna->announce("lobby", "");
+    rest(annas, berts);
+    CHECK(bert.changed() == strings{"lobby"});
 }
 
 TEST_CASE_FIXTURE(room, "set: announcements have limits") {

@@ -163,6 +163,8 @@ TEST_CASE("set: questions about absent documents close no other") {
     raw_client client(server);
     for (int i = 0; i < 40; ++i)
         REQUIRE(client.send(body_of(link_framing::push, std::to_string(i))));
+    for (int i = 0; i < 40; ++i)
+        REQUIRE(client.send(body_of(link_framing::request, std::to_string(i))));
     CHECK(server.inside().cache().find("a") != nullptr);
 }
 

@@ -83,6 +83,20 @@ TEST_CASE("set: a device passes its erasure on to peers only when the server has
     CHECK(local.client_end.problems().empty());
 }
 
+TEST_CASE("set: a device cannot grant an erasure, since its server may deny that") {
+    node server(1), laptop(2), phone(3);
+    server.put("a", "title");
+    connection remote(laptop, server, {.user = "anna", .everywhere = right::write});
+    rest(remote);
+    connection local(phone, laptop);
+    rest(remote, local);
+    phone->erase("a");
+    rest(remote, local);
+    CHECK(laptop->status("a") == saved);
+    CHECK(phone->status("a") == saved);
+    CHECK(local.client_end.problems().contains("a"));
+}
+
 /// A set of a program that knows these kinds of values.
 template <class... Kinds>
 struct program {

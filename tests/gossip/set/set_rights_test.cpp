@@ -232,6 +232,23 @@ TEST_CASE_FIXTURE(signed_in,
     CHECK(phone->unsent() == strings{"anna/diary"});
 }
 
+TEST_CASE_FIXTURE(signed_in, "set: forget_server ends the link, and makes erasures unsent") {
+    phone->erase("anna/old");
+    connection line(phone, server, of_user("anna"));
+    rest(line);
+    REQUIRE(phone->unsent().empty());
+    phone->forget_server();
+    CHECK_FALSE(line.client_end.is_open());
+    CHECK(phone->unsent() == strings{"anna/old", "team/a"});
+}
+
+TEST_CASE("set: a device goes by its server's id, even if it has served before") {
+    node tablet(1), phone(2), server(3);
+    connection local(tablet, phone), remote(phone, server);
+    rest(local, remote);
+    CHECK(phone->server_id() == server->server_id());
+}
+
 TEST_CASE_FIXTURE(signed_in, "set: a server keeps its id through a crash") {
     server.crash();
     server.start();

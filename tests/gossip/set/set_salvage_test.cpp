@@ -134,6 +134,27 @@ TEST_CASE_FIXTURE(stopped_set, "set: a damaged document fails alone, until a sal
     check_repairs({});
 }
 
+TEST_CASE_FIXTURE(stopped_set, "set: a salvage names a document that it cannot read") {
+    REQUIRE(phone.disk.spoil("/set/" + record));
+    salvage();
+    CHECK(phone->salvaged_names() == strings{"a"});
+}
+
+TEST_CASE("set: damage that looks like a torn write of the catalogue hides no update") {
+    node phone(1);
+    phone.put("a", "milk");
+    save_all(phone);
+    phone.restart();
+    phone->erase("so that the next write appends");
+    phone.put("a", "tea");
+    phone.crash();
+    bytes catalogue = records_of(phone).at("catalogue");
+    std::ranges::fill(std::span(catalogue).last(20), std::byte{0});
+    write_record(phone, "catalogue", catalogue);
+    phone.start();
+    CHECK(phone->status("a") == unsent);
+}
+
 TEST_CASE_FIXTURE(stopped_set, "set: a salvage keeps each record that it cannot name") {
     const std::string stray = "d0000000000000001";
     bytes content(100, std::byte{7});

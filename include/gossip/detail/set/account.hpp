@@ -9,13 +9,14 @@
 #include <cstdint>
 #include <span>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace joinery::gossip::detail::sets {
 
 /// Whose documents a set holds: on which servers, and as which user (rule S18).
 ///
-/// Invariant  `servers` has each id once, in the order of their arrival.
+/// Invariant  `servers` has each id once. The first is the one that the set goes by.
 struct account {
     static constexpr std::size_t max_servers = 64;
     /// Stands for the user of a link between two servers.
@@ -31,6 +32,8 @@ struct account {
         return hash == a_server ? 1 : hash;
     }
 
+    /// Whether it syncs with a server that may refuse it something.
+    bool is_device() const { return has_user && user != a_server; }
     bool has_any_of(std::span<const std::uint64_t> ids) const {
         return std::ranges::find_first_of(ids, servers) != ids.end();
     }
@@ -38,6 +41,13 @@ struct account {
         for (const std::uint64_t id : ids)
             if (servers.size() < max_servers && !std::ranges::contains(servers, id))
                 servers.push_back(id);
+    }
+
+    /// The same, but ahead of those that it has.
+    void prefer_servers(std::span<const std::uint64_t> ids) {
+        const std::vector<std::uint64_t> earlier = std::exchange(servers, {});
+        add_servers(ids);
+        add_servers(earlier);
     }
 
     static void layout(auto& m, auto io) {

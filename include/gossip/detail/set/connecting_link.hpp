@@ -128,6 +128,7 @@ private:
                                 std::to_string(next.servers.front()) + ", which this server lacks");
         if (next.has_user && next.user != hello.user)
             throw link_mismatch("this folder belongs to another user; give each one a folder");
+        if (!expects_id) next.prefer_servers(hello.servers.ids);
         next.add_servers(hello.servers.ids);
         next.has_user = true;
         next.user = hello.user;

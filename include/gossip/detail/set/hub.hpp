@@ -165,6 +165,11 @@ public:
 
     // Announcements (rule S17)
 
+    /// For the app.
+    std::vector<document_announcement> announcements_of(std::string_view name) {
+        if (bool* const is_unseen = announced_.find(name)) *is_unseen = false;
+        return announcements_.of_others(name);
+    }
     void announce_own(std::string_view name, std::string value) {
         require_name(name);
         const announcement_key key{std::string(name), 0};
@@ -201,10 +206,14 @@ public:
         for (const auto& [id, each] : links_) each.link->on_server_ids();
     }
     void forget_server() {
+        while (!connecting_.empty()) connecting_.back()->end("the set has forgotten its server");
         // No other server is known to have them. The account's write stores these marks too.
         for (auto& [name, each] : library_.rows().rows()) {
-            if (each.is_blank() || each.is_erased) continue;
-            each.has_import = true;
+            if (each.is_blank()) continue;
+            if (!each.is_erased)
+                each.has_import = true;
+            else if (each.record == 0)
+                each.is_erasure_unsent = true;
             on_change({name, document_change::kind::unsettled});
         }
         account next;
@@ -213,8 +222,7 @@ public:
     }
     /// Whether this set has erased the name as a user, so that its server may still undo that.
     bool may_be_denied(std::string_view name) {
-        const bool is_user = owner().has_user && owner().user != account::a_server;
-        return is_user && library_.current(name).is_erasure_unsent;
+        return owner().is_device() && library_.current(name).is_erasure_unsent;
     }
 
 private:
@@ -236,8 +244,7 @@ private:
     }
     void go_by(std::uint64_t server_id) {
         account next = owner();
-        next.servers = {server_id};
-        next.add_servers(owner().servers);
+        next.prefer_servers({&server_id, 1});
         store(next);
     }
 

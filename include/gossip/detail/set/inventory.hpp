@@ -59,8 +59,10 @@ private:
     void check(row& listed) {
         content.garbage.erase(listed.record);
         if (has_lost_rows_) listed.has_import = true; // a lost row may have said so
-        // A salvage leaves the fingerprint 0 for a missing record, which may be back.
-        const bool may_differ = salvages_ || !exists(listed.record) || listed.fingerprint.zero();
+        // Damage that looks like a torn write may have hit its mark. A salvage leaves the
+        // fingerprint 0 for a missing record, which may be back.
+        const bool may_differ =
+            salvages_ || lost_bytes != 0 || !exists(listed.record) || listed.fingerprint.zero();
         if (!may_differ || listed.is_writing) return;
         listed.is_writing = true;
         is_stored = false;

@@ -85,7 +85,6 @@ public:
                                            : job_result::kind::needs_session);
     }
 
-    bool is_session() const { return wanted_ == task::session; }
     /// Null unless it keeps one open.
     const library::pointer& document() const { return document_; }
     /// Null once it has a result.

@@ -12,6 +12,7 @@
 #include <deque>
 #include <exception>
 #include <optional>
+#include <set>
 #include <stdexcept>
 #include <string>
 #include <string_view>
@@ -47,6 +48,7 @@ public:
             } catch (const std::runtime_error&) { // a link reports it, since it equals no copy
                 each.fingerprint = {draw(), draw()};
                 each.has_updates = true;
+                if (config_.setup.documents.salvages) salvaged_.insert(name);
             }
         }
         while (poll_changed()) continue;
@@ -67,8 +69,8 @@ public:
     /// Of the catalogue, and of the documents that have been opened.
     std::size_t lost_bytes() const { return lost_bytes_; }
 
-    /// The documents whose records a salvage has found damaged or missing.
-    const std::vector<std::string>& salvaged_names() const { return salvaged_; }
+    /// The documents whose records a salvage has found damaged, missing or unreadable.
+    std::vector<std::string> salvaged_names() const { return {salvaged_.begin(), salvaged_.end()}; }
     std::vector<std::string> stray_records() const {
         std::vector<std::string> names;
         for (const std::uint64_t number : catalogue_.content().strays)
@@ -89,9 +91,7 @@ public:
     }
     /// Else a peer could push all documents out of the cache, by asking for absent ones.
     void close_if_absent(std::string_view name) {
-        const row* const its = catalogue_.find(name);
-        const bool has_record = its != nullptr && its->record != 0;
-        if (!has_record && cache_.find(name) != nullptr && !cache_.is_in_use(name))
+        if (!has_record(name) && cache_.find(name) != nullptr && !cache_.is_in_use(name))
             cache_.remove(name);
     }
     void trim() {
@@ -129,6 +129,10 @@ public:
     }
     std::vector<std::string> unsent() {
         return names_where("", [&](const std::string& name) { return is_unsent(name); });
+    }
+    bool has_record(std::string_view name) {
+        const row* const its = catalogue_.find(name);
+        return its != nullptr && its->record != 0;
     }
     bool is_erased(std::string_view name) {
         const row* const its = catalogue_.find(name);
@@ -255,7 +259,7 @@ private:
         const bool is_same = document.fingerprint() == its.fingerprint;
         if (document.is_salvaged() || (its.is_in_doubt && !is_same)) store.compact();
         if (!its.was_opened || document.is_salvaged()) lost_bytes_ += store.torn_size();
-        if (document.is_salvaged()) salvaged_.push_back(entry.first);
+        if (document.is_salvaged()) salvaged_.insert(entry.first);
         its.was_opened = true;
         if (is_same && its.self != crdt::replica_id{}) store.self() = its.self;
         if (its.is_erased) return document.end_writes(ending::erased);
@@ -304,7 +308,7 @@ private:
     catalogue catalogue_;
     document_cache cache_;
     std::deque<named_row*> changed_;
-    std::vector<std::string> salvaged_;
+    std::set<std::string> salvaged_;
     std::size_t lost_bytes_;
     std::size_t cleared_marks_ = 0;
 };

@@ -163,7 +163,9 @@ private:
     }
 
     void on_erase(const std::string& name) {
-        if (rights_.on(name) == right::erase) documents().erase_for(id_, name, false);
+        // A device cannot promise that its own server will agree.
+        if (rights_.on(name) == right::erase && !hub_.owner().is_device())
+            documents().erase_for(id_, name, false);
         reply(documents().is_erased(name) ? verdict::erased : verdict::denied);
     }
 
@@ -185,7 +187,6 @@ private:
     library::pointer on_write(received& one) {
         library::pointer document = open_or_reply(one.name);
         if (!document) return nullptr;
-        if (keeps_document_open(one.kind, one.size)) keep_open(document);
         const write_check& check = check_for(one.name);
         if (one.kind == message_kind::request) {
             reply(verdict::answered, document->answer(id_, one.rest(), check));
@@ -193,11 +194,13 @@ private:
             const auto said = std::byte(document->take(id_, std::move(one.parts.front()), check));
             reply(verdict::answered, {&said, 1});
         }
+        if (keeps_document_open(one.kind, one.size) && !has_ended()) keep_open(document);
         return document;
     }
 
     /// Else the sessions of several links could close each other's documents at each request.
     void keep_open(const library::pointer& document) {
+        if (!documents().has_record(document->name())) return;
         std::erase(kept_open_, document);
         if (kept_open_.size() == 2 * hub_.config().setup.sessions)
             kept_open_.erase(kept_open_.begin());

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include <cstddef>
 #include <functional>
 #include <list>
 #include <map>
@@ -16,7 +15,6 @@ template <class Key, class Value>
 class unique_queue {
 public:
     bool empty() const { return order_.empty(); }
-    std::size_t size() const { return order_.size(); }
 
     /// Null unless the key waits.
     Value* find(const auto& key) {
