@@ -245,6 +245,21 @@ TEST_CASE("set: an import is not saved by discarding the part that a server has 
     CHECK(server.state() == phone.state());
 }
 
+TEST_CASE("set: a refusal is no problem if another server accepts the update meanwhile") {
+    for (int rounds = 0; rounds < 10; ++rounds) {
+        CAPTURE(rounds);
+        peer phone(1), strict(2), lenient(3);
+        phone.write(1, padding);
+        cable line(phone, strict, {.user = "anna", .everywhere = right::read});
+        for (int round = 0; round < rounds; ++round) line.carry();
+        cable(phone, lenient).rest();
+        strict.document()->merge(lenient.state());
+        line.rest();
+        CHECK(phone.status() == saved);
+        CHECK_FALSE(line.has_problem());
+    }
+}
+
 TEST_CASE("set: an older client syncs the fields that it has, and takes nothing from the others") {
     peer<old_app> phone(1);
     peer server(2);

@@ -199,11 +199,12 @@ private:
         using enum job_result::kind;
         if (const auto request = session_->request()) return ask(message_kind::request, *request);
         const sync_status status = session_->status();
-        const bool is_explained =
-            status == sync_status::rejected && store().outbox().has(&unsent_update::is_refused);
+        const bool is_rejected = status == sync_status::rejected;
         const bool is_fine =
-            status == sync_status::done || status == sync_status::partial || is_explained;
-        if (status == sync_status::failed)
+            status == sync_status::done || status == sync_status::partial || is_rejected;
+        // Another link may have delivered what was refused here, so the next session has to tell.
+        const bool is_outdated = is_rejected && !store().outbox().has(&unsent_update::is_refused);
+        if (status == sync_status::failed || is_outdated)
             finish(failed, session_->reason());
         else if (!is_fine)
             finish(stuck, session_->reason());

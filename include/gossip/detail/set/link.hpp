@@ -265,7 +265,7 @@ private:
 
     library::pointer on_changes(received& changes) {
         const std::string& name = changes.name;
-        const library::pointer document = documents().is_erased(name) ? nullptr : try_open(name);
+        library::pointer document = documents().is_erased(name) ? nullptr : try_open(name);
         if (!document) {
             ask_for_check(name);
             return nullptr;
