@@ -71,6 +71,25 @@ TEST_CASE_FIXTURE(linked_pair, "set: a lost, repeated or changed message ends th
     CHECK(phone.keys("a") == strings{"first", "second", "third"});
 }
 
+TEST_CASE_FIXTURE(linked_pair, "set: replies out of their order end the link") {
+    for (const char* name : {"b", "c"}) server.put(name, "body", std::string(70'000, 'l'));
+    line.emplace(phone, server);
+    const auto asks_for_a_session = [&] {
+        phone->flush();
+        return std::ranges::contains(link_framing::bodies_of(line->to_server),
+                                     link_framing::request, link_framing::kind_of);
+    };
+    while (!asks_for_a_session()) REQUIRE(line->trip());
+    const auto earlier = link_framing::bodies_of(gossip::detail::bytes_of(line->all_to_client));
+    line->upward();
+    server->flush();
+    const auto replies = link_framing::bodies_of(line->to_client);
+    REQUIRE(replies.size() == 2);
+    link_framing::framer frame{static_cast<std::uint32_t>(earlier.size())};
+    CHECK_FALSE(line->client_end.receive(frame(replies[1])));
+    CHECK(line->client_end.reason().contains("protocol"));
+}
+
 TEST_CASE("set: a link names a peer of the wrong role or protocol") {
     node one(1), other(2);
     gossip::set_link near, far;

@@ -190,7 +190,10 @@ private:
 
     void on_session_reply(bytes_view reply) {
         const document_status before = documents_.status(name_);
-        session_->receive_without_watches(reply, [](const sync_part&) { return true; });
+        const auto takes_all = [](const sync_part&) { return true; };
+        // A link has no late replies, so asking again would only go on for max_replies trips.
+        expect(session_->receive_without_watches(reply, takes_all) ||
+               session_->status() != sync_status::running);
         // The store reports no remainder: links with different rights would judge it in turns.
         if (documents_.status(name_) != before) documents_.note_changed(name_);
         continue_session();
