@@ -24,9 +24,11 @@ struct log_scan {
     log_end end = log_end::whole;
 };
 
+/// A power failure leaves zeros for any sectors of the last write.
+inline constexpr std::size_t sector = 512;
+
 /// Whether the frame has all its bytes, and zeros do not explain why it does not follow `previous`.
 inline bool is_changed(const log_frame& frame, bytes_view stored, std::uint64_t previous) {
-    constexpr std::size_t sector = 512;
     if (std::search_n(stored.begin(), stored.end(), sector, std::byte{0}) != stored.end())
         return false;
     std::uint64_t right = link_after(previous, frame.body);
@@ -35,16 +37,20 @@ inline bool is_changed(const log_frame& frame, bytes_view stored, std::uint64_t 
     return false;
 }
 
-/// Whether no crash explains the `tail` of a log, whose first frame should follow `previous` and
+/// Whether no crash explains the log from `offset` on, where a frame should follow `previous` and
 /// does not. If too many bytes look like frames to check them all, the answer is the safe one.
-inline bool is_damage(bytes_view tail, std::uint64_t previous, const log_format& format) {
+inline bool is_damage(bytes_view log, std::size_t offset, std::uint64_t previous,
+                      const log_format& format) {
+    const bytes_view tail = log.subspan(offset);
+    const auto is_written = [](std::byte each) { return each != std::byte{0}; };
     if (const auto frame = log_frame::at(tail, 0)) {
         if (is_changed(*frame, tail.first(frame->end), previous)) return true;
-        const auto is_written = [](std::byte each) { return each != std::byte{0}; };
         if (format.has_single_writes && std::ranges::any_of(tail.subspan(frame->end), is_written))
             return true;
     }
-    if (log_frame::between(tail, 0, tail.size(), previous)) return true; // its length has changed
+    const bytes_view first_sector = tail.first((std::min)(tail.size(), sector - offset % sector));
+    const bool has_wrong_length = log_frame::between(tail, 0, tail.size(), previous).has_value();
+    if (has_wrong_length && std::ranges::any_of(first_sector, is_written)) return true;
     frame_search search(tail, format);
     return search.frame_with_bad_link(0, previous) || search.next_after(0) != tail.size() ||
            search.has_given_up();
@@ -70,7 +76,7 @@ inline log_scan scan_log(bytes_view log, const log_format& format,
         scan.good_bytes = frame->end;
     }
     if (scan.good_bytes == log.size()) return scan;
-    const bool is_damaged = is_damage(log.subspan(scan.good_bytes), scan.link, format);
+    const bool is_damaged = is_damage(log, scan.good_bytes, scan.link, format);
     scan.end = is_damaged ? log_end::damaged : log_end::torn;
     return scan;
 }
