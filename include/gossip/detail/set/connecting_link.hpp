@@ -224,6 +224,7 @@ private:
     library::pointer on_message(received& one) override {
         if (one.kind == message_kind::reply) return on_reply(one.rest());
         if (one.kind == message_kind::stale) {
+            if (comparison_) comparison_->count_finding();
             make_due(one.name, task::check);
             return nullptr;
         }

@@ -5,6 +5,7 @@
 #include "messages.hpp"
 #include "row_index.hpp"
 
+#include <cstddef>
 #include <cstdint>
 #include <string>
 #include <utility>
@@ -25,6 +26,8 @@ public:
     /// Without frames if it is done. Throws link_failure.
     compare_body next_question() {
         is_its_turn_ = false;
+        // Each turn of a long comparison finds hundreds of names.
+        if (++turns_ > min_turns + found_ / 16) throw link_failure("the comparison does not end");
         compare_body question;
         if (is_done()) return question;
         add_frames(question);
@@ -35,6 +38,8 @@ public:
         expect(!question.frames.empty());
         return question;
     }
+    /// Either side has found a document that differs.
+    void count_finding() { ++found_; }
     /// Calls f(name) for each differing document that this side has. Throws link_failure.
     template <class F>
     void on_answer(const compare_body& answer, F f) {
@@ -43,12 +48,15 @@ public:
             if (is_done()) break;
             const reconciler::progress progress = session_.receive(rows_.index(), frame.bytes);
             expect(progress.accepted);
+            found_ += progress.found.size();
             for (const merkle::difference& each : progress.found) f(rows_.name_of(each.id));
         }
     }
 
 private:
     using reconciler = merkle::reconciler<merkle::keyed_index>;
+
+    static constexpr std::size_t min_turns = 128;
 
     void add_frames(compare_body& to) {
         while (to.frames.size() < row_index::max_frames) {
@@ -61,6 +69,8 @@ private:
     row_index rows_;
     reconciler session_;
     bool is_its_turn_ = true;
+    std::size_t turns_ = 0;
+    std::size_t found_ = 0;
 };
 
 } // namespace joinery::gossip::detail::sets
