@@ -90,6 +90,20 @@ TEST_CASE_FIXTURE(linked_pair, "set: replies out of their order end the link") {
     CHECK(line->client_end.reason().contains("protocol"));
 }
 
+TEST_CASE_FIXTURE(linked_pair, "set: a comparison that finds nothing for long ends the link") {
+    server.put("b", "title");
+    line.emplace(phone, server);
+    REQUIRE(line->downward());
+    link_framing::framer frame{1};
+    const bytes no_answers = body_of(link_framing::compare, {}, bytes(1));
+    for (int turn = 0; line->client_end.is_open(); ++turn) {
+        REQUIRE(turn < 200);
+        phone->flush();
+        static_cast<void>(line->client_end.receive(frame(no_answers)));
+    }
+    CHECK(line->client_end.reason() == "the comparison does not end");
+}
+
 TEST_CASE("set: a link names a peer of the wrong role or protocol") {
     node one(1), other(2);
     gossip::set_link near, far;
