@@ -124,7 +124,7 @@ public:
     /// Opens the set, which is empty at first. The backend is a storage::file_backend, or an
     /// extras::encoded_backend around one.
     ///
-    /// It reads the catalogue, and the files that this does not list yet. Throws document_damaged if
+    /// It reads the catalogue, and the files that it does not list yet. Throws document_damaged if
     /// one is, storage::store_failure if one cannot be read, std::invalid_argument for a hash_key.
     explicit document_set(detail::sets::set_backend backend, const set_options& options = {})
         : document_set(std::move(backend), test_seed{wire::random_seed()}, options) {}

@@ -20,7 +20,7 @@ namespace joinery::gossip::detail::sets {
 /// What a client has to do for a document. Each includes those before it.
 enum class task : std::uint8_t {
     push,    ///< the pending updates
-    check,   ///< whether both copies are equal, which mends a small document at once
+    check,   ///< compares the copies, and syncs a small document at once
     session, ///< a full sync
 };
 
@@ -31,7 +31,7 @@ struct job_result {
         synced,        ///< each side has what the other had, but for refused updates
         needs_session, ///< nothing is wrong so far
         failed,        ///< another session may succeed
-        stuck,         ///< only the app or the server can mend it
+        stuck,         ///< only the app or the server can fix it
     };
 
     kind what = kind::pushed;

@@ -17,7 +17,7 @@ namespace joinery::gossip::detail::sets {
 
 /// The fingerprints of the documents that a link may read, at one moment (rule S11).
 ///
-/// Cost       O(n log n) and about 35 bytes for each of them. A root alone takes O(n), and no memory.
+/// Cost       O(n log n) and about 35 bytes for each. A root alone takes O(n), and no memory.
 class row_index {
 public:
     /// Of one `compare` message from a client.
