@@ -3,7 +3,7 @@
 # Prints the files that differ from a commit on which the stage `headers` has passed, untracked ones
 # too. Fails if git cannot tell, as in a shallow clone; the caller then checks all.
 set -e
-last_checked=b7fc8c604073d47308e347e43409c0e30b6bdffa
+last_checked=29ca2a7deca7b61f37cf3ff31852b29d567eaed4
 
 cd "$(dirname "$0")/../.."
 git diff --name-only --relative --diff-filter=d "$last_checked" --
