@@ -13,8 +13,8 @@ namespace joinery::crdt {
 /// compares both whole texts; gossip::text_at gives a watch that does not.
 template <text_unit Unit, std::invocable<const splice&> F>
 void for_each_splice(const text_content& before, const text_content& after, F f) {
-    const auto splices = detail::text_replacement(before, after, nullptr).splices<Unit>();
-    for (const splice& each : splices.all()) f(each);
+    const auto found = detail::text_replacement(before, after, nullptr).template changes<Unit>();
+    for (const splice& each : found.splices()) f(each);
 }
 /// The same for a text in a row.
 template <text_unit Unit, std::invocable<const splice&> F>

@@ -8,9 +8,9 @@
 
 namespace joinery::gossip {
 
-/// Selects one text for `watch`, whose callback then gets a text_change. The steps lead from the
-/// state to the text: a pointer to a member for a struct, a key for an or_map or a g_map, and both
-/// for a row_map.
+/// Selects one text or rich_text for `watch`, whose callback then gets a text_change. The steps
+/// lead from the state to the text: a pointer to a member for a struct, a key for an or_map or a
+/// g_map, and both for a row_map.
 ///
 ///     doc.watch(gossip::text_at<crdt::bytes>(&board::cards, "7", &card::title), on_change);
 ///

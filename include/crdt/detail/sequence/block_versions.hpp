@@ -94,14 +94,17 @@ private:
         });
         end_at(at);
     }
-    template <class T>
-    void append(const element_run<list_items<T>>& run) {
+    template <class Items>
+    void append(const element_run<Items>& run) {
+        if constexpr (requires { run.items.has_brackets(); })
+            if (!run.items.has_brackets())
+                return append(element_run<characters>{run.first, run.items.text, run.count});
         head next(run.first, run.counters().first);
         wire::writer w;
-        run.for_each_by_dot([&](const sequence_place&, const auto* element) {
+        run.for_each_by_dot([&](const sequence_place&, typename Items::payload element) {
             end_at(next.put(room_for(head_room)));
             w.clear();
-            wire::put(w, *element);
+            Items::put(w, element);
             append(w.bytes());
         });
     }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "lazy_index.hpp"
 #include "sequence_dots.hpp"
 #include "sequence_element.hpp"
 #include "sequence_leaves.hpp"
@@ -28,6 +29,12 @@ public:
     const leaves& in_order() const { return leaves_; }
     const sequence_dots& by_dot() const { return dots_; }
     std::size_t size() const { return dots_.size(); }
+    /// What the items keep beside the elements: see lazy_index. Valid until the next change.
+    const auto& index() const
+        requires has_index<Items>
+    {
+        return index_.get([this](auto add) { for_runs({}, size(), add); });
+    }
 
     /// Puts elements of one run, which may have another state's bunch, where they belong. If memory
     /// runs out, nothing has changed. Precondition: their dots are not here.
@@ -125,9 +132,7 @@ public:
         for_runs(at, n, [&](const sequence_place& first, piece, std::size_t some) {
             dots_.remove(first, some);
         });
-        hint(at);
-        leaves_.erase(hint_, n);
-        leaves_.settle();
+        erase_from_leaves(at, n);
     }
     void make_room(const gap& at, std::size_t n) { leaves_.make_room(at, n); }
 
@@ -300,8 +305,10 @@ private:
             const auto some =
                 all ? n - done : (std::min)(n - done, Items::room / (is_plain ? 2 : 8));
             const auto units = all ? added.size() : (is_plain ? some : Items::units(added, some));
-            leaves_.insert(hint_, {first.in, first.index + static_cast<std::int64_t>(done)},
-                           Items::part(added, 0, units), static_cast<std::uint32_t>(some));
+            const sequence_place next{first.in, first.index + static_cast<std::int64_t>(done)};
+            leaves_.insert(hint_, next, Items::part(added, 0, units),
+                           static_cast<std::uint32_t>(some));
+            if constexpr (has_index<Items>) index_.add({next, Items::part(added, 0, units), some});
             added = Items::part(added, units, added.size() - units);
             done += some;
         }
@@ -315,12 +322,17 @@ private:
             const std::size_t behind =
                 here ? runs.run_behind(at.in) : leaves_.all()[at.leaf + 1]->runs().front().count;
             const auto some = (std::min)(n, behind);
-            hint(at);
-            leaves_.erase(hint_, some);
-            leaves_.settle();
+            erase_from_leaves(at, some);
             first.index += static_cast<std::int64_t>(some);
             n -= some;
         }
+    }
+    void erase_from_leaves(const gap& at, std::size_t n) noexcept {
+        if constexpr (has_index<Items>)
+            index_.remove([&](auto remove) { for_runs(at, n, remove); });
+        hint(at);
+        leaves_.erase(hint_, n);
+        leaves_.settle();
     }
 
     static constexpr std::size_t unknown = ~std::size_t{0};
@@ -333,6 +345,7 @@ private:
 
     leaves leaves_;
     sequence_dots dots_;
+    [[no_unique_address]] lazy_index<Items> index_;
     gap hint_; ///< of the last change
     std::size_t hint_offset_ = unknown;
     bool is_typing_ = false;

@@ -126,7 +126,7 @@ private:
     template <class S>
     static void write_store(wire::writer& w, const S& all, const causal_context& seen) {
         if constexpr (is_sequence<S>) {
-            sequence_codec<typename S::items>::write(w, all, seen);
+            codec_of<typename S::items>::write(w, all, seen);
         } else {
             using key = key_of_map<S>;
             std::vector<const key*> keys;
@@ -144,7 +144,7 @@ private:
     template <class S>
     static void read_store(wire::reader& r, S& all, const causal_context& seen) {
         if constexpr (is_sequence<S>) {
-            sequence_codec<typename S::items>::read(r, all, seen);
+            codec_of<typename S::items>::read(r, all, seen);
         } else {
             using key = key_of_map<S>;
             using below = store_below<S>;

@@ -21,6 +21,26 @@
 
 namespace joinery::crdt::detail {
 
+/// How much there is of a part of a sequence.
+struct sequence_size {
+    std::size_t count = 0; ///< elements
+    std::size_t wide = 0;  ///< units of UTF-16
+    std::size_t units = 0; ///< units of the column: bytes of UTF-8
+
+    sequence_size& operator+=(const sequence_size& other) {
+        count += other.count;
+        wide += other.wide;
+        units += other.units;
+        return *this;
+    }
+    sequence_size& operator-=(const sequence_size& other) {
+        count -= other.count;
+        wide -= other.wide;
+        units -= other.units;
+        return *this;
+    }
+};
+
 // How a sequence keeps its elements: side by side in a column, of which a piece is a view. An
 // element takes one unit of the column or several.
 
@@ -29,6 +49,9 @@ struct characters {
     using column = std::string;
     using piece = std::string_view;
     using payload = char32_t;
+    using size_type = sequence_size;
+    /// The size of an element of one unit.
+    static constexpr size_type keystroke{1, 1, 1};
     /// Units of a column at most.
     static constexpr std::size_t room = 4096;
     /// The most memory that one element takes on its own, its unit apart.
@@ -66,6 +89,10 @@ struct characters {
         return count(of) + count_bytes(of, [](std::uint64_t word) {
                    return word & word << 1U & word << 2U & word << 3U;
                });
+    }
+    /// The size of a piece that has n elements.
+    static size_type measure(piece of, std::size_t n) {
+        return {n, of.size() == n ? n : wide(of), of.size()};
     }
     /// The first element.
     static payload first(piece of) {
@@ -179,13 +206,15 @@ struct list_items {
     using column = std::vector<slot>;
     using piece = std::span<const slot>;
     using payload = const stored*;
+    using size_type = sequence_size;
+    static constexpr size_type keystroke{1, 1, 1};
     static constexpr std::size_t room = std::clamp<std::size_t>(4096 / sizeof(slot), 16, 512);
     static constexpr std::size_t memory = 3 * sizeof(slot) + sizeof(stored);
 
     static std::size_t count(piece of) { return of.size(); }
     static std::size_t units(piece, std::size_t n) { return n; }
     static std::size_t last_units(piece) { return 1; }
-    static std::size_t wide(piece of) { return of.size(); }
+    static size_type measure(piece, std::size_t n) { return {n, n, n}; }
     static payload first(piece of) { return &*of.front(); }
     template <class F>
     static void for_each(piece of, F f) {
@@ -240,6 +269,8 @@ struct list_items {
     }
 
     static std::strong_ordering compare(payload a, payload b) { return compare_bytes(*a, *b); }
+    /// Writes an element for a digest.
+    static void put(wire::writer& w, payload value) { wire::put(w, *value); }
     static std::size_t bytes(payload value) { return column_bytes(*value); }
     static std::size_t bytes(piece of) {
         std::size_t sum = 0;

@@ -30,26 +30,6 @@ struct sequence_run {
     }
 };
 
-/// How much there is of a part of a sequence.
-struct sequence_size {
-    std::size_t count = 0; ///< elements
-    std::size_t wide = 0;  ///< units of UTF-16
-    std::size_t units = 0; ///< units of the column: bytes of UTF-8
-
-    sequence_size& operator+=(const sequence_size& other) {
-        count += other.count;
-        wide += other.wide;
-        units += other.units;
-        return *this;
-    }
-    sequence_size& operator-=(const sequence_size& other) {
-        count -= other.count;
-        wide -= other.wide;
-        units -= other.units;
-        return *this;
-    }
-};
-
 /// Some elements in the order of the sequence.
 ///
 /// State      runs, and their elements side by side. It refers to the bunches of its runs.
@@ -59,6 +39,7 @@ template <class Items>
 class sequence_leaf {
 public:
     using piece = typename Items::piece;
+    using size_type = typename Items::size_type;
 
     /// Behind `in` elements of a run; behind none only before the first run.
     struct gap {
@@ -80,7 +61,7 @@ public:
 
     const std::vector<sequence_run>& runs() const { return runs_; }
     piece items() const { return Items::view(items_); }
-    const sequence_size& size() const { return size_; }
+    const size_type& size() const { return size_; }
     bool empty() const { return runs_.empty(); }
     sequence_place front() const { return runs_.front().place(0); }
 
@@ -163,7 +144,7 @@ public:
     void insert(gap& at, const sequence_place& first, piece added, std::uint32_t n) {
         make_room(4);
         Items::insert(items_, at.unit, added);
-        const sequence_size more{n, added.size() == n ? n : Items::wide(added), added.size()};
+        const size_type more = Items::measure(added, n);
         const bool is_at_end = at.unit == size_.units;
         size_ += more;
         if (!is_at_end) split_run(at);
@@ -192,7 +173,7 @@ public:
     /// insert() of one element of one unit that continues the run before the gap, and no other.
     void lengthen(gap& at, piece added) {
         Items::insert(items_, at.unit, added);
-        size_ += {1, 1, 1};
+        size_ += Items::keystroke;
         ++runs_[at.run].count;
         ++runs_[at.run].units;
         ++at.in;
@@ -218,8 +199,7 @@ public:
             end += runs_[to].units;
             bunch_block::leave(runs_[to].in);
         }
-        const auto gone = Items::part(items(), at.unit, end - at.unit);
-        size_ -= {n, gone.size() == n ? n : Items::wide(gone), gone.size()};
+        size_ -= Items::measure(Items::part(items(), at.unit, end - at.unit), n);
         Items::erase(items_, at.unit, end - at.unit);
         runs_.erase(runs_.begin() + offset(from), runs_.begin() + offset(to));
         if (from != 0) join_with_next(from - 1);
@@ -237,9 +217,9 @@ public:
         split_run(cut);
         const auto from = runs_.begin() + offset(cut.run + 1);
         right.runs_.assign(from, runs_.end());
-        for (const auto& run : right.runs_) right.size_.count += run.count;
-        right.size_.units = moved.size();
-        right.size_.wide = moved.size() == right.size_.count ? moved.size() : Items::wide(moved);
+        std::size_t count = 0;
+        for (const auto& run : right.runs_) count += run.count;
+        right.size_ = Items::measure(moved, count);
         size_ -= right.size_;
         runs_.erase(from, runs_.end());
         Items::erase(items_, cut.unit, right.size_.units);
@@ -263,8 +243,7 @@ private:
     void shorten(const gap& at, std::uint32_t n) noexcept {
         auto& run = runs_[at.run];
         const auto units = run.units - (at.unit - at.start);
-        const auto gone = Items::part(items(), at.unit, units);
-        size_ -= {n, units == n ? n : Items::wide(gone), units};
+        size_ -= Items::measure(Items::part(items(), at.unit, units), n);
         Items::erase(items_, at.unit, units);
         run.count -= n;
         run.units -= static_cast<std::uint32_t>(units);
@@ -302,7 +281,7 @@ private:
 
     std::vector<sequence_run> runs_;
     typename Items::column items_;
-    sequence_size size_;
+    size_type size_;
     std::size_t holes_ = 0; ///< expected since the last erasure
 };
 

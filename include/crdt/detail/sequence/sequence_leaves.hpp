@@ -19,6 +19,7 @@ namespace joinery::crdt::detail {
 /// State      sums of stretches whose lengths are powers of two.
 /// Cost       before, find and add O(log parts).
 /// Source     Fenwick 1994.
+template <class Size>
 class prefix_sums {
 public:
     /// So many parts ask for no memory.
@@ -31,16 +32,16 @@ public:
             if (const auto next = i + (i & (~i + 1)); next <= sums_.size())
                 sums_[next - 1] += sums_[i - 1];
     }
-    void add(std::size_t part, const sequence_size& more) {
+    void add(std::size_t part, const Size& more) {
         for (auto i = part + 1; i <= sums_.size(); i += i & (~i + 1)) sums_[i - 1] += more;
     }
-    sequence_size before(std::size_t part) const {
-        sequence_size sum;
+    Size before(std::size_t part) const {
+        Size sum;
         for (auto i = part; i != 0; i &= i - 1) sum += sums_[i - 1];
         return sum;
     }
     /// The last part that begins below `offset`, or the first one; `offset` is then what is left.
-    std::size_t find(std::size_t sequence_size::* unit, std::size_t& offset) const {
+    std::size_t find(std::size_t Size::* unit, std::size_t& offset) const {
         std::size_t part = 0;
         for (auto step = std::bit_floor(sums_.size()); step != 0; step /= 2) {
             if (part + step > sums_.size() || sums_[part + step - 1].*unit >= offset) continue;
@@ -51,7 +52,7 @@ public:
     }
 
 private:
-    std::vector<sequence_size> sums_;
+    std::vector<Size> sums_;
 };
 
 /// All elements of a large sequence in order.
@@ -65,6 +66,7 @@ class sequence_leaves {
 public:
     using leaf = sequence_leaf<Items>;
     using piece = typename Items::piece;
+    using size_type = typename Items::size_type;
 
     /// Between two elements: a leaf and a gap in it, at its start only in the first one.
     struct gap {
@@ -81,7 +83,7 @@ public:
     ~sequence_leaves() = default;
 
     const std::vector<std::unique_ptr<leaf>>& all() const { return all_; }
-    const sequence_size& size() const { return size_; }
+    const size_type& size() const { return size_; }
 
     sequence_place before(const gap& at) const {
         return all_.empty() ? sequence_place{} : all_[at.leaf]->before(at.in);
@@ -102,12 +104,12 @@ public:
     /// The gap behind so many elements. Precondition: they are here.
     gap gap_behind(std::size_t elements) const {
         if (all_.empty()) return {};
-        const auto at = sums_.find(&sequence_size::count, elements);
+        const auto at = sums_.find(&size_type::count, elements);
         return {at, all_[at]->gap_behind(elements)};
     }
     /// The leaf where a unit lies, and which unit it is there.
-    std::pair<const leaf*, std::size_t> leaf_of(std::size_t sequence_size::* unit,
-                                                std::size_t offset, sequence_size& before) const {
+    std::pair<const leaf*, std::size_t> leaf_of(std::size_t size_type::* unit, std::size_t offset,
+                                                size_type& before) const {
         const auto at = sums_.find(unit, offset);
         before = sums_.before(at);
         return {all_[at].get(), offset};
@@ -142,8 +144,8 @@ public:
     /// See sequence_leaf::lengthen.
     void lengthen(gap& at, piece added) {
         all_[at.leaf]->lengthen(at.in, added);
-        size_ += {1, 1, 1};
-        sums_.add(at.leaf, {1, 1, 1});
+        size_ += Items::keystroke;
+        sums_.add(at.leaf, Items::keystroke);
     }
 
     /// Erasing n elements behind a gap will then ask for no memory.
@@ -256,8 +258,8 @@ private:
     }
 
     std::vector<std::unique_ptr<leaf>> all_;
-    prefix_sums sums_;
-    sequence_size size_;
+    prefix_sums<size_type> sums_;
+    size_type size_;
     std::size_t holes_ = 0;
     bool stale_ = false;
 };

@@ -226,10 +226,9 @@ public:
     void keep(const Stays& stays) noexcept;
 
     /// How much there is of everything.
-    sequence_size measure() const {
+    typename Items::size_type measure() const {
         if (body_) return body_->in_order().size();
-        const auto all = Items::view(lone_.items);
-        return {lone_.count, Items::wide(all), all.size()};
+        return Items::measure(Items::view(lone_.items), lone_.count);
     }
     /// The elements in order as pieces, the i-th; behind the last one nothing.
     piece piece_at(std::size_t i) const {

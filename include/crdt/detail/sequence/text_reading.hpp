@@ -45,8 +45,7 @@ namespace detail {
 
 /// How much a piece of text has of everything.
 inline sequence_size size_of_text(std::string_view piece) {
-    const auto n = characters::count(piece);
-    return {n, n == piece.size() ? n : characters::wide(piece), piece.size()};
+    return characters::measure(piece, characters::count(piece));
 }
 
 /// How a text is read. `Self` has content().

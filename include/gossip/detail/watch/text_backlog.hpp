@@ -26,7 +26,7 @@ struct text_selector {
     std::tuple<Steps...> steps;
 
     template <class State>
-    crdt::detail::located_text locate(const State& state) const {
+    auto locate(const State& state) const {
         return std::apply(
             [&](const auto&... each) { return crdt::detail::locate_text(state, each...); }, steps);
     }
@@ -38,8 +38,12 @@ struct text_selector {
 /// Invariant  the edits after the first take at most `room` bytes, and none follows a gap.
 template <class State, class Unit, class... Steps>
 class backlog<State, text_selector<Unit, Steps...>> : public watcher<State> {
+    using located = decltype(std::declval<text_selector<Unit, Steps...>>().locate(
+        std::declval<const State&>()));
+    using content = std::remove_cvref_t<decltype(*located().content)>;
+
 public:
-    using field = watched_text<Unit>;
+    using field = watched_text<Unit, content>;
 
     backlog(text_selector<Unit, Steps...> select, std::size_t room)
         : select_(std::move(select)), room_(room) {}
@@ -48,8 +52,8 @@ public:
     std::shared_ptr<mirror<field>> begin(watch_list<State>&, const State& now,
                                          typename mirror<field>::callback f,
                                          const watch_options& options) {
-        const crdt::text_content& text = text_of(now);
-        size_ = text.size();
+        const content& text = text_of(now);
+        size_ = text.dot_count();
         return std::make_shared<mirror<field>>(text, std::move(f), options);
     }
     bool has_news() const { return has_gap_ || !edits_.empty(); }
@@ -68,9 +72,9 @@ public:
         if (to.is_broken()) drop();
         if (!has_news()) return false;
         if (has_gap_) {
-            const crdt::text_content& text = text_of(now);
+            const content& text = text_of(now);
             edits_.push_back({.dots = {}, .part = text, .is_resync = true});
-            size_ = text.size();
+            size_ = text.dot_count();
         }
         to.load(edits_);
         bytes_ = 0;
@@ -80,26 +84,27 @@ public:
 
 private:
     /// Estimates of the memory of an edit, and of an interval of its dots with a run of letters.
-    static constexpr std::size_t edit_bytes = sizeof(text_edit), interval_bytes = 64;
+    static constexpr std::size_t edit_bytes = sizeof(text_edit<content>), interval_bytes = 64;
 
-    const crdt::text_content& text_of(const State& state) const {
-        const crdt::text_content* const found = select_.locate(state).content;
+    const content& text_of(const State& state) const {
+        const content* const found = select_.locate(state).content;
         return found != nullptr ? *found : nothing_;
     }
 
     void add(const state_change<State>& change) {
-        const crdt::text_content& text = text_of(change.after);
-        text_edit edit{.dots = {}, .part = {}, .is_local = change.origin == change_origin::local};
-        if (size_ == 0 || text.empty()) { // a row shows or hides all its letters at once
+        const content& text = text_of(change.after);
+        text_edit<content> edit{
+            .dots = {}, .part = {}, .is_local = change.origin == change_origin::local};
+        if (size_ == 0 || text.dot_count() == 0) { // a row shows or hides all its letters at once
             edit.part = text;
         } else if (const crdt::causal_context* const dots = select_.locate(change.delta).context) {
             edit.part = crdt::detail::part_of(text, *dots);
-            if (!edit.part.empty() || text.size() != size_) edit.dots = *dots;
+            if (edit.part.dot_count() != 0 || text.dot_count() != size_) edit.dots = *dots;
         }
-        if (edit.part.empty() && text.size() == size_) return;
-        size_ = edit.size = text.size();
+        if (edit.part.dot_count() == 0 && text.dot_count() == size_) return;
+        size_ = edit.size = text.dot_count();
         if (!edits_.empty())
-            bytes_ += edit_bytes + edit.part.size<crdt::bytes>() +
+            bytes_ += edit_bytes + crdt::detail::bytes_of_text(edit.part) +
                       (edit.dots ? edit.dots->interval_count() * interval_bytes : 0);
         if (bytes_ > room_) return drop();
         edits_.push_back(std::move(edit));
@@ -111,10 +116,10 @@ private:
 
     text_selector<Unit, Steps...> select_;
     std::size_t room_;
-    crdt::text_content nothing_;
-    containers::column<text_edit> edits_;
+    content nothing_;
+    containers::column<text_edit<content>> edits_;
     std::size_t bytes_ = 0;
-    std::size_t size_ = 0; ///< of the text after the last edit
+    std::size_t size_ = 0; ///< the elements of the text after the last edit
     bool has_gap_ = false;
 };
 

@@ -9,20 +9,22 @@
 #include <cstddef>
 #include <functional>
 #include <optional>
+#include <span>
 #include <utility>
 
 namespace joinery::gossip::detail {
 
 /// Stands for the field in a watch of one text.
-template <class Unit>
+template <class Unit, class Content>
 struct watched_text;
 
 /// What one change of the state has done to a text.
+template <class Content>
 struct text_edit {
     /// The dots that the change may have touched; none if `part` is the whole text.
     std::optional<crdt::causal_context> dots;
-    crdt::text_content part; ///< the letters of these dots after the change
-    std::size_t size = 0;    ///< of the text after the change, if there are `dots`
+    Content part;         ///< the elements of these dots after the change
+    std::size_t size = 0; ///< the elements of the text after the change, if there are `dots`
     bool is_local = false;
     bool is_resync = false;
 };
@@ -31,12 +33,12 @@ struct text_edit {
 ///
 /// State      the text as the callback last saw it; the edits to replay.
 /// Invariant  after an exception, step() resumes without losing or repeating a call.
-template <class Unit>
-class mirror<watched_text<Unit>> {
+template <class Unit, class Content>
+class mirror<watched_text<Unit, Content>> {
 public:
     using callback = std::function<void(const text_change&)>;
 
-    mirror(crdt::text_content now, callback f, const watch_options& options)
+    mirror(Content now, callback f, const watch_options& options)
         : callback_(std::move(f)), on_resync_(options.on_resync) {
         if (options.initial)
             edits_.push_back({.dots = {}, .part = std::move(now)});
@@ -48,7 +50,7 @@ public:
     /// text. The next edit must then be the whole text.
     bool is_broken() const { return is_broken_; }
     /// Takes the edits, and leaves none. Precondition: step() has returned false.
-    void load(containers::column<text_edit>& edits) noexcept {
+    void load(containers::column<text_edit<Content>>& edits) noexcept {
         std::swap(edits_, edits);
         is_broken_ = false;
     }
@@ -69,26 +71,35 @@ public:
     }
 
 private:
+    using replacement = crdt::detail::text_replacement<Content>;
+    using changes = decltype(std::declval<replacement>().template changes<Unit>());
     static constexpr std::size_t max_spare = 16;
 
-    void replay(const text_edit& edit) {
-        crdt::detail::text_replacement change(text_, edit.part, edit.dots ? &*edit.dots : nullptr);
+    void replay(const text_edit<Content>& edit) {
+        replacement change(text_, edit.part, edit.dots ? &*edit.dots : nullptr);
         is_broken_ = edit.dots && change.next_size() != edit.size;
         if (is_broken_) return;
         // After a failure the text may be half changed, and the splices are already known.
-        if (!splices_) splices_ = change.template splices<Unit>();
+        if (!changes_) changes_ = change.template changes<Unit>();
         std::move(change).apply_to(text_);
-        const crdt::detail::text_splices splices = *std::exchange(splices_, std::nullopt);
+        if constexpr (requires { text_.spans(); })
+            report(edit, changes_->spans(text_));
+        else
+            report(edit, {});
+    }
+    void report(const text_edit<Content>& edit, std::span<const crdt::text_span> spans) {
+        const changes done = *std::exchange(changes_, std::nullopt);
         ++next_;
-        if (!splices.all().empty()) callback_({splices.all(), edit.is_local});
+        if (done.splices().empty() && spans.empty()) return;
+        callback_({.splices = done.splices(), .is_local = edit.is_local, .spans = spans});
     }
 
     callback callback_;
     std::function<void()> on_resync_;
-    crdt::text_content text_;
-    containers::column<text_edit> edits_;
+    Content text_;
+    containers::column<text_edit<Content>> edits_;
     std::size_t next_ = 0;
-    std::optional<crdt::detail::text_splices> splices_; ///< of the next edit
+    std::optional<changes> changes_; ///< of the next edit
     bool is_broken_ = false;
 };
 
