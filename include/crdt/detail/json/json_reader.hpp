@@ -59,6 +59,8 @@ public:
             fill_ordered_tree<L>(from, change);
         else if constexpr (requires { typename L::parent_type; })
             fill_tree<L>(from, change);
+        else if constexpr (requires(const L& x) { x.spans(); })
+            fill_rich_text<L>(from, change);
         else if constexpr (requires(const L& x) { x.anchor(0); })
             fill_sequence<L>(from, change);
         else if constexpr (requires(L& x, replica_id id) { x.enable(id); })
@@ -243,6 +245,18 @@ private:
         } else {
             change(0, [&](L& all, replica_id self) { return all.assign(self, text_of(from)); });
         }
+    }
+    template <class L, class Change>
+    void fill_rich_text(const json& from, Change change) const {
+        using span = typename decltype(shown_spans(std::declval<const L&>()))::value_type;
+        const auto spans = get<std::vector<span>>(from);
+        for (const span& each : spans)
+            for (const std::string& name : each.stays)
+                if (!each.marks.contains(name))
+                    throw json_refusal("a span has a name in \"stays\" that is none of its marks");
+        for (const span& each : spans)
+            if (each.marks.contains("")) throw json_refusal("a span has a mark without a name");
+        for_edits_to_write(spans, [&](auto edit) { change(0, edit); });
     }
     /// Calls entry(key, its JSON) for the entries of a map, in the order of the text.
     template <class Key, class F>

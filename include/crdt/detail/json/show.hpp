@@ -86,6 +86,26 @@ void show_events(Sink& to, const Log& log) {
     to.close(shape::list);
 }
 
+/// The spans of a rich text.
+template <class Sink, class Spans>
+void show_spans(Sink& to, const Spans& spans) {
+    to.open(shape::list);
+    for (const auto& span : spans) {
+        to.item();
+        to.open(shape::map);
+        to.member("text");
+        show(to, span.text);
+        to.member("marks");
+        show(to, span.marks);
+        if (!span.stays.empty()) {
+            to.member("stays");
+            show(to, span.stays);
+        }
+        to.close(shape::map);
+    }
+    to.close(shape::list);
+}
+
 /// A version_vector.
 template <class Sink, class Counts>
 void show_counts(Sink& to, const Counts& counts) {
@@ -103,6 +123,8 @@ template <class Sink, class T>
 void show_native(Sink& to, const T& x) {
     if constexpr (requires { x.registers(); })
         show_events(to, x);
+    else if constexpr (requires { x.spans(); })
+        show_spans(to, shown_spans(x));
     else if constexpr (requires { x.elements(); })
         show_items(to, shape::set, x.elements());
     else if constexpr (shown_map<T>)

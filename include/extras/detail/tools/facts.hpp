@@ -224,6 +224,8 @@ private:
         if constexpr (requires { view.below.place; }) {
             if constexpr (std::is_pointer_v<decltype(view.below.value)>)
                 to.value = in_terms(crdt::detail::value_of(*view.below.value));
+            else if constexpr (requires { view.below.value.end; })
+                to.value = letter_or_bracket(view.below.value);
             else
                 to.value = in_terms(character(view.below.value));
         } else if constexpr (requires { view.key; }) {
@@ -255,6 +257,18 @@ private:
         to.value = place.parent ? "below " + in_terms(*place.parent) : "at the top";
         to.value += ", position " + containers::to_hex(place.position);
         to.value += ", turn " + std::to_string(place.turn);
+    }
+    /// An element of a rich_text.
+    template <class Element>
+    static std::string letter_or_bracket(const Element& element) {
+        if (element.end == nullptr) return in_terms(character(element.letter));
+        if (!element.end->opens()) return "the end of a range";
+        const auto& [name, value, grows] = *element.end->style;
+        const std::string turn = ", turn " + std::to_string(element.end->turn);
+        if (name.empty()) return "a clock" + turn;
+        const std::string what = value ? "mark " + in_terms(name) + " = " + in_terms(*value)
+                                       : "unmark " + in_terms(name);
+        return what + (grows ? "" : ", stays") + turn;
     }
     static std::string character(char32_t code) {
         rapidjson::StringBuffer text;

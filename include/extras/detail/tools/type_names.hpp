@@ -53,8 +53,8 @@ inline std::map<std::uint32_t, std::string> library_types() {
     all[fnv1a_combine(fnv1a("checkpoint"), 2)] = "checkpoint";
     for (const char* each :
          {"g_counter", "pn_counter", "bounded_counter", "causal_counter", "ew_flag", "dw_flag",
-          "text", "quantiles", "version_vector", "frontier", "offset_filter", "progress", "struct",
-          "certificate", "submission", "plan", "lease", "checkpointer_head"})
+          "text", "rich_text", "quantiles", "version_vector", "frontier", "offset_filter",
+          "progress", "struct", "certificate", "submission", "plan", "lease", "checkpointer_head"})
         all[fnv1a(each)] = each;
     const auto add = [&](const std::string& name, std::uint32_t id, const auto& parameters) {
         for (const auto& [inner, text] : parameters)

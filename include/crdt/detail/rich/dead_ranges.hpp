@@ -1,0 +1,112 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "rich_view.hpp"
+
+#include <cstddef>
+#include <set>
+#include <utility>
+#include <vector>
+
+namespace joinery::crdt::detail {
+
+/// R7 and R8: the ranges of one name that an edit makes useless, when it erases some letters or
+/// gives them a new range.
+///
+/// Cost       O(log n) for each bracket of the name among the letters. For each range that loses
+///            letters, the same for the brackets up to the nearest letter that it keeps.
+class dead_ranges {
+public:
+    dead_ranges(const rich_view& text, const range_tree& ranges, const selection& edited)
+        : text_(text), ranges_(ranges), edited_(edited) {
+        find_dead();
+        for (const mark_range* unmark : hiding_) {
+            const auto hides = [&](const sequence_place& letter) {
+                return ranges_.decider(letter) == unmark && live_mark(letter) != nullptr;
+            };
+            if (!dead_.contains(unmark) && !has_letter_outside(*unmark, hides))
+                dead_.insert(unmark);
+        }
+    }
+
+    std::set<const mark_range*> all() && { return std::move(dead_); }
+    /// A mark that will still be around one of the edited letters; null if there is none.
+    const mark_range* mark_beneath() const {
+        for (const sequence_place& letter : stretches_)
+            if (const mark_range* const found = live_mark(letter)) return found;
+        return nullptr;
+    }
+
+private:
+    void find_dead() {
+        std::set<const mark_range*> losers;
+        for (sequence_place letter = edited_.first; letter; letter = next_edited(letter)) {
+            const mark_range* const decider = ranges_.decider(letter);
+            if (decider == nullptr) continue;
+            stretches_.push_back(letter);
+            losers.insert(decider);
+            if (!decider->is_mark() && live_mark(letter) != nullptr) hiding_.insert(decider);
+        }
+        ranges_.for_each({edited_.previous, edited_.last}, {edited_.first, edited_.next},
+                         [&](const mark_range& within) { dead_.insert(&within); });
+        for (const mark_range* range : losers)
+            if (!dead_.contains(range)) judge(*range);
+    }
+    /// Notes a range that decides no other letter, and the unmarks that have hidden it.
+    void judge(const mark_range& range) {
+        std::vector<const mark_range*> unmarks;
+        const auto decides = [&](const sequence_place& letter) {
+            const mark_range* const decider = ranges_.decider(letter);
+            if (range.is_mark() && !decider->is_mark()) unmarks.push_back(decider);
+            return decider == &range;
+        };
+        if (has_letter_outside(range, decides)) return;
+        dead_.insert(&range);
+        hiding_.insert(unmarks.begin(), unmarks.end());
+    }
+    const mark_range* live_mark(const sequence_place& letter) const {
+        return ranges_.mark_around(letter,
+                                   [&](const mark_range& mark) { return !dead_.contains(&mark); });
+    }
+
+    /// Whether `holds` for a letter of a range that is not edited. It tries one letter of each
+    /// stretch between brackets, outwards from the edit and on both sides in turn.
+    template <class Holds>
+    bool has_letter_outside(const mark_range& range, Holds holds) const {
+        sequence_place left = edited_.previous, right = edited_.next;
+        if (left && precedes(range.close, left)) left = letter_before(range.close);
+        if (right && precedes(right, range.open)) right = letter_behind(range.open);
+        const auto is_found = [&](sequence_place& letter) {
+            if (letter && !range.is_around(letter)) letter = {};
+            return letter && holds(letter);
+        };
+        while (left || right) {
+            if (is_found(left) || is_found(right)) return true;
+            if (left) left = letter_before(ranges_.previous_bracket(left));
+            if (right) right = letter_behind(ranges_.next_bracket(right));
+        }
+        return false;
+    }
+    /// The first letter of the next stretch among the edited ones.
+    sequence_place next_edited(const sequence_place& letter) const {
+        if (is_same(letter, edited_.last)) return {};
+        const sequence_place bracket = ranges_.next_bracket(letter);
+        return bracket && precedes(bracket, edited_.last) ? letter_behind(bracket)
+                                                          : sequence_place{};
+    }
+    sequence_place letter_before(const sequence_place& bracket) const {
+        return text_.letter_at(text_.letters_before(bracket, compare_near) - 1).place;
+    }
+    sequence_place letter_behind(const sequence_place& bracket) const {
+        return text_.letter_at(text_.letters_before(bracket, compare_near)).place;
+    }
+
+    const rich_view& text_;
+    const range_tree& ranges_;
+    const selection& edited_;
+    std::vector<sequence_place> stretches_; ///< a letter of each edited one that has a range
+    std::set<const mark_range*> hiding_;    ///< unmarks that hid a mark where something changes
+    std::set<const mark_range*> dead_;
+};
+
+} // namespace joinery::crdt::detail

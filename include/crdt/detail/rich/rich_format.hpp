@@ -1,0 +1,118 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../text_span.hpp"
+#include "../sequence/text_reading.hpp"
+#include "rich_view.hpp"
+
+#include <cstddef>
+#include <map>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace joinery::crdt::detail {
+
+template <text_unit Unit>
+inline constexpr rich_view::unit rich_size_in = &rich_size::letters;
+template <>
+inline constexpr rich_view::unit rich_size_in<utf16> = &rich_size::wide;
+template <>
+inline constexpr rich_view::unit rich_size_in<bytes> = &rich_size::bytes;
+
+/// R3: the range that decides each name, for one letter after the other.
+///
+/// Cost       O(log n) for each name with ranges on both sides of the first letter, and for each
+///            bracket that is passed.
+class running_format {
+public:
+    using deciders = std::map<std::string_view, const mark_range*>;
+
+    running_format(const rich_view& text, const sequence_place& first) : text_(text) {
+        if (!text.size().has_brackets()) return;
+        text.index().for_names(first, first,
+                               [&](const std::string& name, const range_tree& ranges) {
+                                   if (const mark_range* const found = ranges.decider(first))
+                                       now_.emplace(name, found);
+                               });
+    }
+
+    void pass(const sequence_place& place, const bracket& end) {
+        const mark_range* const range = text_.index().range(range_id(place, end));
+        if (range == nullptr) return;
+        const std::string_view name = range->style->name;
+        if (is_same(place, range->open)) {
+            const mark_range*& decider = now_[name];
+            if (greater(decider, range) != range) return;
+            decider = range;
+            has_changed_ = true;
+        } else if (is_same(place, range->close)) {
+            const auto decider = now_.find(name);
+            if (decider != now_.end() && decider->second == range) ended_.push_back(name);
+        }
+    }
+    /// For the next letter behind the brackets that were passed. False if nothing has changed.
+    bool arrive(const sequence_place& letter) {
+        for (const std::string_view name : ended_) {
+            if (const mark_range* const beneath = text_.index().ranges(name)->decider(letter))
+                now_[name] = beneath;
+            else
+                now_.erase(name);
+            has_changed_ = true;
+        }
+        ended_.clear();
+        return std::exchange(has_changed_, false);
+    }
+    const deciders& now() const { return now_; }
+
+private:
+    const rich_view& text_;
+    deciders now_;
+    std::vector<std::string_view> ended_;
+    bool has_changed_ = true;
+};
+
+/// Calls format(deciders) before the first of some letters, and wherever the deciders change, and
+/// letters(element_run<characters>) for the letters.
+template <class Format, class Letters>
+void for_formats(const rich_view& text, std::size_t from, std::size_t to, Format format,
+                 Letters letters) {
+    if (from == to) return;
+    running_format running(text, text.letter_at(from).place);
+    text.for_letters(
+        from, to,
+        [&](const element_run<characters>& run) {
+            if (running.arrive(run.first)) format(running.now());
+            letters(run);
+        },
+        [&](const sequence_place& place, const bracket& end) { running.pass(place, end); });
+}
+
+inline std::map<std::string, std::string> marks_of(const running_format::deciders& all) {
+    std::map<std::string, std::string> marks;
+    for (const auto& [name, range] : all)
+        if (range->is_mark()) marks.emplace_hint(marks.end(), name, *range->style->value);
+    return marks;
+}
+
+/// Appends the spans of the letters between two offsets in code points.
+template <text_unit Unit>
+void add_spans(std::vector<text_span>& spans, const rich_view& text, std::size_t from,
+               std::size_t to) {
+    std::size_t offset = text.seek(&rich_size::letters, from).*rich_size_in<Unit>;
+    const std::size_t earlier = spans.size();
+    const auto begin_span = [&](const running_format::deciders& format) {
+        auto marks = marks_of(format);
+        if (spans.size() == earlier || spans.back().marks != marks)
+            spans.push_back({offset, 0, {}, std::move(marks)});
+    };
+    for_formats(text, from, to, begin_span, [&](const element_run<characters>& run) {
+        const std::size_t size = characters::measure(run.items, run.count).*size_in<Unit>;
+        spans.back().text += run.items;
+        spans.back().size += size;
+        offset += size;
+    });
+}
+
+} // namespace joinery::crdt::detail

@@ -1,0 +1,134 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../sequence_error.hpp"
+#include "../sequence/sequence_store.hpp"
+#include "range_index.hpp"
+
+#include <cstddef>
+#include <vector>
+
+namespace joinery::crdt::detail {
+
+using rich_store = sequence_store<rich_items>;
+
+/// The letters between two offsets in code points.
+struct stretch {
+    std::size_t from = 0, to = 0;
+};
+
+/// Some letters that follow each other, by offset and by place. Beyond an end there is no place.
+struct selection {
+    std::size_t from = 0, to = 0; ///< equal for letters that are about to be inserted
+    sequence_place previous, first, last, next;
+};
+
+/// The elements of a rich text, found by the offsets of its letters. Valid until the text changes.
+///
+/// Cost       O(log n) for an offset.
+class rich_view {
+public:
+    using unit = std::size_t rich_size::*;
+    struct element {
+        sequence_place place;
+        rich_items::payload value;
+    };
+
+    explicit rich_view(const sequence_body<rich_items>& body) : body_(body) {}
+    /// Returns f(view) for a store.
+    template <class F>
+    static decltype(auto) with(const rich_store& store, F f) {
+        return store.with_body([&](const auto& body) { return f(rich_view(body)); });
+    }
+
+    const sequence_body<rich_items>& body() const { return body_; }
+    const range_index& index() const { return body_.index(); }
+    const rich_size& size() const { return body_.in_order().size(); }
+
+    /// What lies before the first gap that has so much of a unit before it. Throws out_of_range,
+    /// inside_character.
+    rich_size seek(unit in, std::size_t at) const {
+        if (at > size().*in) throw out_of_range();
+        rich_size done;
+        if (at == 0) return done;
+        const auto* const leaf = body_.in_order().leaf_of(in, at, done).first;
+        const bool is_ascii = leaf->size().bytes == leaf->size().letters;
+        // No unit is smaller than a byte, so a step of as many bytes as are missing is not too far.
+        for (rich_items::piece rest = leaf->items(); done.*in < at;) {
+            std::size_t step = at - done.*in;
+            while (step < rest.size() && !characters::begins(rest.text[step])) ++step;
+            const rich_items::piece some = rich_items::part(rest, 0, step);
+            done += rich_items::measure(some, is_ascii ? step - some.slots.size()
+                                                       : characters::count(some.text));
+            rest = rich_items::part(rest, step, rest.size() - step);
+        }
+        if (done.*in != at) throw inside_character();
+        return done;
+    }
+    /// The number of elements up to the last of so many letters.
+    std::size_t elements_for(std::size_t letters) const {
+        return seek(&rich_size::letters, letters).count;
+    }
+    /// The number of letters before a place. `order` is compare_places for one of another state.
+    template <class Order>
+    std::size_t letters_before(const sequence_place& place, Order order) const {
+        const std::size_t elements = body_.in_order().elements_before(body_.find(place, order));
+        return seek(&rich_size::count, elements).letters;
+    }
+
+    /// Precondition: it is there.
+    element element_at(std::size_t offset) const {
+        element found;
+        for_runs(offset, offset + 1,
+                 [&](const rich_run& one) { found = {one.first, rich_items::first(one.items)}; });
+        return found;
+    }
+    /// Beyond an end, which includes the offset -1, there is no place.
+    element letter_at(std::size_t offset) const {
+        return offset < size().letters ? element_at(elements_for(offset + 1) - 1) : element{};
+    }
+    /// Precondition: there is at least one.
+    selection select(std::size_t from, std::size_t to) const {
+        return {from,
+                to,
+                letter_at(from - 1).place,
+                letter_at(from).place,
+                letter_at(to - 1).place,
+                letter_at(to).place};
+    }
+    /// Where the letters of some runs of this text are, which come in its order.
+    std::vector<stretch> stretches_of(const rich_store::runs& runs) const {
+        std::vector<stretch> all;
+        const auto add = [&](const element_run<characters>& letters) {
+            const std::size_t from = letters_before(letters.first, compare_near);
+            if (all.empty() || all.back().to != from) all.push_back({from, from});
+            all.back().to += letters.count;
+        };
+        for (const rich_run& run : runs) for_parts(run, add, [](const auto&...) {});
+        return all;
+    }
+
+    /// Calls f(rich_run) for the elements between two offsets.
+    template <class F>
+    void for_runs(std::size_t from, std::size_t to, F f) const {
+        body_.for_runs(body_.gap_behind(from), to - from,
+                       [&](const sequence_place& first, const rich_items::piece& elements,
+                           std::size_t n) { f(rich_run{first, elements, n}); });
+    }
+    /// for_parts() for some letters, and for the brackets between them.
+    template <class Letters, class End>
+    void for_letters(std::size_t from, std::size_t to, Letters letters, End end) const {
+        if (from == to) return;
+        for_runs(elements_for(from + 1) - 1, elements_for(to),
+                 [&](const rich_run& run) { for_parts(run, letters, end); });
+    }
+    template <class Letters>
+    void for_letters(std::size_t from, std::size_t to, Letters letters) const {
+        for_letters(from, to, letters, [](const sequence_place&, const bracket&) {});
+    }
+
+private:
+    const sequence_body<rich_items>& body_;
+};
+
+} // namespace joinery::crdt::detail

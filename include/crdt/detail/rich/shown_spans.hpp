@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "../../../wire/fields.hpp"
+#include "../../mark_end.hpp"
+#include "rich_format.hpp"
+
+#include <cstddef>
+#include <map>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+// A rich text as JSON and printing show it, and the way back.
+namespace joinery::crdt::detail {
+
+struct shown_span {
+    using mark_values = std::map<std::string, std::string>;
+    BOOST_HANA_DEFINE_STRUCT(shown_span, (std::string, text), (mark_values, marks),
+                             (std::set<std::string>, stays));
+
+    bool has_mark_of(const shown_span& other, const std::string& name) const {
+        const auto found = marks.find(name);
+        return found != marks.end() && found->second == other.marks.at(name) &&
+               stays.contains(name) == other.stays.contains(name);
+    }
+};
+
+inline std::vector<shown_span> shown_spans_of(const rich_view& text) {
+    std::vector<shown_span> all;
+    const auto begin_span = [&](const running_format::deciders& format) {
+        shown_span next{{}, marks_of(format), {}};
+        for (const auto& [name, range] : format)
+            if (range->is_mark() && !range->style->grows) next.stays.emplace(name);
+        if (all.empty() || all.back().marks != next.marks || all.back().stays != next.stays)
+            all.push_back(std::move(next));
+    };
+    for_formats(text, 0, text.size().letters, begin_span,
+                [&](const element_run<characters>& run) { all.back().text += run.items; });
+    return all;
+}
+
+/// Calls apply(edit) for the edits that give an empty rich text these spans. edit(text, self)
+/// returns its delta. A mark that neighbours share becomes one range.
+template <class Apply>
+void for_edits_to_write(const std::vector<shown_span>& spans, Apply apply) {
+    std::string letters;
+    for (const shown_span& each : spans) letters += each.text;
+    apply([&](auto& text, replica_id self) { return text.insert(self, 0, letters); });
+    std::map<std::string, std::size_t> starts; // of the marks that go on
+    std::size_t end = 0;
+    for (auto span = spans.begin(); span != spans.end(); ++span) {
+        for (const auto& mark : span->marks) starts.try_emplace(mark.first, end);
+        end += characters::count(span->text);
+        for (const auto& [name, value] : span->marks) {
+            if (span + 1 != spans.end() && span[1].has_mark_of(*span, name)) continue;
+            const std::size_t start = starts.extract(name).mapped();
+            const mark_end kind = span->stays.contains(name) ? mark_end::stays : mark_end::grows;
+            apply([&](auto& text, replica_id self) {
+                return text.mark(self, start, end - start, name, value, kind);
+            });
+        }
+    }
+}
+
+} // namespace joinery::crdt::detail
