@@ -26,7 +26,7 @@ string(CONCAT longest "^(stream/(worker|gossiped)|merkle/random_sessions|testing
 set(units planted elements plain searches jobs sync sets)
 set(files_of_planted "^crdt/.*/planted_")
 set(files_of_elements "^crdt/.*/(element_types|mixed_programs)")
-string(CONCAT files_of_plain "^crdt/(counters/|sequences/"
+string(CONCAT files_of_plain "^crdt/(counters/|rich/|sequences/"
   # only one unit may include scarce_memory.hpp
   "|.*/(allocations|exceptions|ordered_chunks|scattered|undo_history)_test"
   "|.*_(counters|logs|registers?|sequences|text|text_model|non_causal)_test)")
