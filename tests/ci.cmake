@@ -39,6 +39,9 @@ set(sampled_tests
   gossip/busy_schedules gossip/replica_runs gossip/stored_schedules
   gossip/refusal_schedules gossip/set_schedules gossip/sync_schedules)
 
+# Of these, CI runs only 1/500 of the cases, under ASan. That saves compiling them a second time.
+set(thin_tests crdt/rich_damage crdt/rich_schedules)
+
 # joinery_is_short(<variable> <module>/<name>): whether the sanitizers run all its cases. Those that
 # modules.cmake keeps from the sanitizers count as long.
 function(joinery_is_short variable test)
@@ -56,7 +59,7 @@ endfunction()
 function(joinery_is_built_in_ci variable test)
   joinery_is_short(is_short ${test})
   set(is_optimised FALSE)
-  if(NOT is_short AND NOT test MATCHES "${outside_the_core}")
+  if(NOT is_short AND NOT test MATCHES "${outside_the_core}" AND NOT test IN_LIST thin_tests)
     set(is_optimised TRUE)
   endif()
   set(${variable} TRUE)
@@ -71,7 +74,9 @@ endfunction()
 # joinery_size_in_ci(<module> <name>): sets the test's share of cases, unless it is the build's.
 function(joinery_size_in_ci module name)
   joinery_is_short(is_short ${module}/${name})
-  if(is_short)
+  if("${module}/${name}" IN_LIST thin_tests)
+    joinery_divide_cases(${module}.${name} 500)
+  elseif(is_short)
     joinery_divide_cases(${module}.${name} 1)
   elseif("${module}/" MATCHES "${outside_the_core}")
     joinery_divide_cases(${module}.${name} 20)
