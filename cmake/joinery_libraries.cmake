@@ -12,6 +12,10 @@ joinery_find(joinery_mosquitto HEADER mosquitto.h LIBRARY mosquitto DEBIAN libmo
 if(NOT joinery_mosquitto_FOUND) # here, since tests/style reads the list before examples/ is added
   set_property(GLOBAL APPEND PROPERTY JOINERY_LEFT_OUT examples/28_mqtt.cpp)
 endif()
+joinery_find(joinery_boost_json HEADER boost/json/src.hpp DEBIAN libboost1.81-dev)
+if(NOT joinery_boost_json_FOUND)
+  set_property(GLOBAL APPEND PROPERTY JOINERY_LEFT_OUT examples/32_quill.cpp)
+endif()
 
 # The layout of its classes depends on the macros that it was built with, which pkg-config has.
 find_package(PkgConfig QUIET)

@@ -32,6 +32,9 @@ function(joinery_example_libraries variable source)
   if(includes MATCHES "<boost/beast")
     list(APPEND libraries Threads::Threads)
   endif()
+  if(includes MATCHES "<boost/json")
+    list(APPEND libraries joinery_boost_json)
+  endif()
   if(includes MATCHES "<httplib")
     list(APPEND libraries joinery_httplib)
   endif()
@@ -86,7 +89,8 @@ set(tutorial_of_22_sales_job docs/extras/first-job.md sqlite3)
 set(tutorial_of_23_checkpointer docs/checkpointer/tutorial.md)
 
 # joinery_python_test(<example>): its test is <example>.py, called with the program, for 24_rooms
-# also with a browser, for 28_mqtt with a broker, and for 30_list_cluster with a device.
+# also with a browser, for 28_mqtt with a broker, for 30_list_cluster with a device, and for
+# 32_quill with a browser and Quill.
 function(joinery_python_test name)
   find_package(Python3 3.15 COMPONENTS Interpreter)
   if(NOT Python3_FOUND)
@@ -94,7 +98,7 @@ function(joinery_python_test name)
     return()
   endif()
   set(tool "")
-  if(name STREQUAL "24_rooms")
+  if(name MATCHES "^(24_rooms|32_quill)$")
     find_program(JOINERY_CHROMIUM NAMES chromium google-chrome)
     mark_as_advanced(JOINERY_CHROMIUM)
     if(NOT JOINERY_CHROMIUM)
@@ -113,6 +117,14 @@ function(joinery_python_test name)
   elseif(name STREQUAL "30_list_cluster")
     set(tool $<TARGET_FILE:joinery_example_27_offline_list>)
   endif()
+  if(name STREQUAL "32_quill")
+    set(quill "${PROJECT_SOURCE_DIR}/build/quill/node_modules/quill/dist")
+    if(NOT EXISTS "${quill}")
+      joinery_skip(examples.${name} "it needs Quill: scripts/setup --test")
+      return()
+    endif()
+    list(APPEND tool "${quill}")
+  endif()
   add_test(NAME examples.${name}
     COMMAND "${Python3_EXECUTABLE}" -B "${CMAKE_CURRENT_SOURCE_DIR}/${name}.py"
       $<TARGET_FILE:joinery_example_${name}> ${tool})
@@ -122,10 +134,10 @@ endfunction()
 # Each NN_name.cpp is one program and one test. With NN_name.sh or NN_name.py beside it, the test is
 # the script, called with the program.
 file(GLOB sources CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/[0-9][0-9]_*.cpp")
-if(JOINERY_TESTS AND (JOINERY_CI OR NOT JOINERY_ALL_TESTS)) # the README and the tutorials
+if(JOINERY_TESTS AND (JOINERY_CI OR NOT JOINERY_ALL_TESTS)) # the README, the tutorials, the editor
   set(only_tutorials ON)
   if(JOINERY_SLOW_TESTS)
-    list(FILTER sources INCLUDE REGEX "/(00|08|21|22|23|27)_[^/]*$")
+    list(FILTER sources INCLUDE REGEX "/(00|08|21|22|23|27|32)_[^/]*$")
   else()
     list(FILTER sources INCLUDE REGEX "/(00|08|23)_[^/]*$")
   endif()
