@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copies of some CRDTs share memory. Threads may still use them as if they did not.
+#include "../../crdt/support/rich_buffer.hpp"
+
 #include <crdt/hyperloglog.hpp>
 #include <crdt/quantiles.hpp>
+#include <crdt/rich_text.hpp>
 #include <crdt/text.hpp>
 #include <crdt/top.hpp>
 
@@ -9,6 +12,7 @@
 
 #include <array>
 #include <cstddef>
+#include <latch>
 #include <string>
 #include <thread>
 #include <utility>
@@ -53,6 +57,12 @@ void check_copies(Change change, Read read) {
     }
 }
 
+void type_and_mark(crdt::rich_text& text, int n) {
+    const auto at = static_cast<std::size_t>(n) / 2;
+    text.insert(writer, at, "ab");
+    text.mark(writer, at, 2, n % 3 == 0 ? "bold" : "color", std::to_string(n));
+}
+
 } // namespace
 
 TEST_CASE("threads read, change and drop their copies of one sketch") {
@@ -69,6 +79,29 @@ TEST_CASE("threads read, change and drop their copies of one text") {
         text.insert(writer, static_cast<std::size_t>(n) / 2, std::to_string(n));
     };
     check_copies<crdt::text>(type, [](const crdt::text& text) { return text.value(); });
+}
+
+TEST_CASE("threads read, change and drop their copies of one rich text") {
+    check_copies<crdt::rich_text>(type_and_mark, joinery::testing::marked_up<crdt::rich_text>);
+}
+
+TEST_CASE("threads read and copy one rich text at once, although the first read builds its index") {
+    using joinery::testing::marked_up;
+    crdt::rich_text original;
+    for (int n = 0; n < 50; ++n) type_and_mark(original, n);
+    for (int round = 0; round < 20; ++round) {
+        const auto text = wire::decode<crdt::rich_text>(wire::encode(original));
+        std::array<std::string, thread_count> shown;
+        std::latch start(thread_count);
+        std::vector<std::thread> threads;
+        for (std::size_t i = 0; i < thread_count; ++i)
+            threads.emplace_back([&, i] {
+                start.arrive_and_wait();
+                shown[i] = i % 2 == 0 ? marked_up(text) : marked_up(crdt::rich_text(text));
+            });
+        for (std::thread& each : threads) each.join();
+        for (const std::string& each : shown) REQUIRE(each == marked_up(original));
+    }
 }
 
 } // namespace shared_copies_test
