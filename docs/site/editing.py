@@ -19,6 +19,7 @@ HOOKS = set("""
 # Other classes use some of those names for calls of their own. Only one with hooks has these.
 SIGNS_OF_HOOKS = {"for_each_entry", "explains", "locates", "widens"}
 HIDDEN_TYPES = {"row_map::hana_accessors_impl"}
+HIDDEN_FRIENDS = {"shown_spans"}
 
 Texts = dict[str, str]
 
@@ -62,6 +63,7 @@ def hide_hooks(owner: Type) -> None:
     owner.members = [
         each for each in owner.members
         if not (has_hooks and each.name in HOOKS)
+        and each.name not in HIDDEN_FRIENDS
         and not each.name.startswith("schema_")
         and not is_boilerplate(each, owner)]
 

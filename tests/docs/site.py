@@ -106,7 +106,7 @@ def text_after(header, declaration):
 
 def check_declarations():
     hooks = ("locates|next_piece|writes_short|write_short|find_overruling|write_piece|merge_moved|"
-             "merge_made|has_floor|hana_accessors_impl|brief_form|key_charge")
+             "merge_made|has_floor|hana_accessors_impl|brief_form|key_charge|shown_spans")
     for path in (folder / "reference/crdt").glob("*.html"):
         shown = re.findall(rf"\b(?:Self|Sketch|{hooks})\b", "".join(pages[path.resolve()].blocks))
         expect(not shown, f"{path.name} shows {sorted(set(shown))}")
