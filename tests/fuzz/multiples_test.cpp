@@ -23,10 +23,12 @@
 #include <crdt/pn_counter.hpp>
 #include <crdt/quantiles.hpp>
 #include <crdt/replica_id.hpp>
+#include <crdt/rich_text.hpp>
 #include <crdt/rw_set.hpp>
 #include <crdt/top.hpp>
 #include <crdt/two_p_set.hpp>
 #include <wire/codec.hpp>
+#include <wire/json.hpp>
 
 #include "memory.hpp"
 
@@ -243,6 +245,42 @@ TEST_CASE("an ordered tree takes the stated multiple of its bytes in memory") {
     }
     check_multiple("ordered_tree<string> of one node",
                    crdt::detail::causal_access::make<tree>(dots, seen), 160);
+}
+
+TEST_CASE("a rich text takes the stated multiple of its bytes in memory") {
+    constexpr std::size_t letters = 3'000;
+    crdt::rich_text bold, comments;
+    bold.insert(ada, 0, string(letters, 'x'));
+    comments = bold;
+    for (std::size_t i = 0; i < letters; ++i) {
+        bold.mark(ada, i, 1, "bold", string(i % 2, 'x'));
+        comments.mark(ada, i, 1, short_word(i));
+    }
+    check_multiple("rich_text with a mark on each letter", bold, 200);
+    check_multiple("rich_text with a name on each letter", comments, 200);
+
+    // As no correct replica writes them: closing brackets of two or three bytes each.
+    constexpr std::size_t brackets = 12'000;
+    const auto begin = [](wire::writer& w) {
+        crdt::causal_context seen;
+        seen.add({ada, 1, brackets});
+        seen.write(w);
+        w.varint(0); // no other owners
+    };
+    wire::writer in_one_run, attached;
+    begin(in_one_run);
+    in_one_run.raw(wire::from_hex("0104000100")); // one bunch on the root, and one run
+    in_one_run.varint(brackets - 1);
+    in_one_run.raw(bytes(1 + 2 * brackets + 1)); // no letters; the brackets; none is attached
+    begin(attached);
+    attached.raw(bytes(3)); // no bunches, runs or letters
+    attached.varint(brackets);
+    for (std::size_t i = 0; i < brackets; ++i) attached.raw(wire::from_hex("000200"));
+    for (const wire::writer* each : {&in_one_run, &attached}) {
+        crdt::rich_text text;
+        REQUIRE(wire::decode_nested(each->bytes(), text));
+        check_multiple("rich_text of closing brackets", text, 200);
+    }
 }
 
 TEST_CASE_TEMPLATE("bitmaps of dots whose payloads are missing cost little", T,

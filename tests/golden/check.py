@@ -34,6 +34,8 @@ The JSON shape of a vector's value, by type:
     text, sequence              {context, runs: array of [path, first index, elements]}; a path is
                                 an array of [at, side (1: right), rank, birth, owner]; the elements
                                 of a text are a string
+    rich_text                   as a sequence; an element is a letter, null for a closing bracket,
+                                or {name, value, grows, turn} for an opening one
     or_map of these             {context, keys: array of [key, runs]}
     event_log                   {context, events: array of [origin, sequence, stamp, removal,
                                 payload], removals, registers}
@@ -56,6 +58,7 @@ import digests
 import lattices
 import messages
 import primitives
+import rich_texts
 import sequences
 import shards
 import sketches
@@ -68,7 +71,7 @@ PLAIN = {"bool": primitives.Bool(), "f32": primitives.Float(32), "f64": primitiv
          "g_counter": lattices.Slots("g_counter"),
          "version_vector": lattices.Slots("version_vector"),
          "causal_context": lattices.Context(), **causals.PLAIN, **sequences.PLAIN,
-         **sketches.PLAIN, **streams.PLAIN}
+         **rich_texts.PLAIN, **sketches.PLAIN, **streams.PLAIN}
 PLAIN.update({f"{sign}{bits}": Integer(bits, sign == "i")
               for sign in "ui" for bits in (8, 16, 32, 64)})
 

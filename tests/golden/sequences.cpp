@@ -1,17 +1,41 @@
 // SPDX-License-Identifier: Apache-2.0
+#include <concepts>
 #include <cstddef>
 #include <cstdint>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include <crdt/list.hpp>
 #include <crdt/or_map.hpp>
+#include <crdt/rich_text.hpp>
 #include <crdt/text.hpp>
+#include <crdt/undo_history.hpp>
 
 #include "crdt_types.hpp"
 #include "family.hpp"
 
 namespace golden {
+
+inline std::string show_bracket(const crdt::detail::bracket& end) {
+    if (!end.opens()) return "null";
+    return object({{"name", show(end.style->name)},
+                   {"value", end.style->value ? show(*end.style->value) : "null"},
+                   {"grows", show(end.style->grows)},
+                   {"turn", show(end.turn)}});
+}
+
+inline void show_rich_items(const crdt::detail::rich_items::piece& items,
+                            std::vector<std::string>& parts) {
+    const auto show_letters = [&](std::string_view letters) {
+        while (!letters.empty()) {
+            const std::size_t length = wire::character_length(letters);
+            parts.push_back(json_text(letters.substr(0, length)));
+            letters.remove_prefix(length);
+        }
+    };
+    items.for_parts(show_letters, [&](const auto& end) { parts.push_back(show_bracket(end)); });
+}
 
 template <class Store>
 std::string show_runs(const Store& of) {
@@ -37,6 +61,8 @@ std::string show_runs(const Store& of) {
         runs.back().next = first.index + static_cast<std::int64_t>(n);
         if constexpr (requires { std::string(items); })
             runs.back().parts.push_back(std::string(items));
+        else if constexpr (requires { items.has_brackets(); })
+            show_rich_items(items, runs.back().parts);
         else
             for (const auto& each : items) runs.back().parts.push_back(show(*each));
     });
@@ -44,16 +70,19 @@ std::string show_runs(const Store& of) {
     for (std::size_t i = 0; i < runs.size(); ++i) {
         std::string elements;
         for (const auto& each : runs[i].parts) elements += each;
-        const bool text = requires(const Store& s) { s.template size<crdt::bytes>(); };
+        const bool text = std::same_as<typename Store::items, crdt::detail::characters>;
         heads[i].push_back(text ? show(elements) : listed(runs[i].parts));
         all.push_back(listed(heads[i]));
     }
     return listed(all);
 }
 
-template <>
-struct show_type<crdt::text> {
-    static std::string of(const crdt::text& t) {
+template <class T>
+concept any_text = std::same_as<T, crdt::text> || std::same_as<T, crdt::rich_text>;
+
+template <any_text Text>
+struct show_type<Text> {
+    static std::string of(const Text& t) {
         return object({{"context", show(t.context())}, {"runs", show_runs(t.content())}});
     }
 };
@@ -63,9 +92,9 @@ struct show_type<crdt::list<T>> {
         return object({{"context", show(l.context())}, {"runs", show_runs(l.content())}});
     }
 };
-template <class K>
-struct show_type<crdt::or_map<K, crdt::text>> {
-    static std::string of(const crdt::or_map<K, crdt::text>& m) {
+template <class K, any_text Text>
+struct show_type<crdt::or_map<K, Text>> {
+    static std::string of(const crdt::or_map<K, Text>& m) {
         std::vector<std::string> keys;
         for (const auto& [key, value] : m) keys.push_back(listed({show(key), show_runs(value)}));
         return object({{"context", show(m.context())}, {"keys", listed(keys)}});
@@ -95,6 +124,58 @@ std::vector<crdt::text> texts() {
     return {{}, typed, inserted, erased, both, emptied, prepended, in_turn, wide};
 }
 
+std::vector<crdt::rich_text> rich_texts() {
+    using crdt::rich_text;
+    constexpr auto stays = crdt::mark_end::stays;
+    rich_text plain;
+    plain.insert(ada, 0, "a fox");
+    rich_text bold = plain;
+    const rich_text delta = bold.mark(ada, 2, 3, "bold");
+    const auto changed = [&](auto edit) {
+        rich_text text = bold;
+        edit(text);
+        return text;
+    };
+
+    const rich_text two_owners = changed([&](rich_text& text) {
+        text.insert(eve, 1, "é🌍");
+        text.mark(eve, 0, 2, "link", "x.org", stays);
+        text.mark(ada, 0, 1, "bold");
+        text.unmark(bob, 5, 1, "bold");
+        text.unmark(bob, 0, 1, "link");
+    });
+    const rich_text letter_erased = changed([&](rich_text& text) {
+        text.mark(bob, 2, 2, "link", "é", stays);
+        text.erase(bob, 3, 1);
+        text.erase(bob, 1, 1);
+        text.insert(bob, 1, "-");
+        text.mark(ada, 1, 3, "bold");
+        text.erase(bob, 1, 1);
+    });
+    const rich_text restored = changed([&](rich_text& text) {
+        crdt::undo_history<rich_text> history;
+        history.record([](rich_text& t, auto id) { return t.erase(id, 1, 4); })(text, bob);
+        history.undo()(text, bob);
+    });
+    // Styles of 128 bytes get a number, and longer ones do not.
+    const rich_text long_values = changed([&](rich_text& text) {
+        for (const std::size_t at : {0U, 1U, 2U, 3U})
+            text.mark(ada, at, 1, "link", std::string(124 + at % 2, 'x'), stays);
+    });
+    const rich_text clock = changed([&](rich_text& text) { text.unmark(bob, 0, 5, "bold"); });
+    return {{}, plain, bold, delta, two_owners, letter_erased, restored, long_values, clock};
+}
+
+crdt::or_map<std::string, crdt::rich_text> rich_notes() {
+    crdt::or_map<std::string, crdt::rich_text> notes;
+    for (const char* key : {"b", "a"}) {
+        notes.update(bob, key, [](auto& note, auto self) { return note.insert(self, 0, "note"); });
+        notes.update(key[0] == 'a' ? ada : bob, key,
+                     [](auto& note, auto self) { return note.mark(self, 0, 2, "bold"); });
+    }
+    return notes;
+}
+
 template <class T>
 std::vector<crdt::list<T>> lists(const std::vector<T>& values) {
     crdt::list<T> one, two;
@@ -121,6 +202,8 @@ family sequences_family() {
     notes.update(bob, "a", write);
     notes.update(ada, "b", [](crdt::text& note, auto self) { return note.insert(self, 4, "s"); });
     all.add_lattice<crdt::or_map<std::string, crdt::text>>("or_map<string,text>", {{}, notes});
+    all.add_lattice<crdt::rich_text>("rich_text", rich_texts());
+    all.add_lattice<decltype(rich_notes())>("or_map<string,rich_text>", {{}, rich_notes()});
     return all;
 }
 
