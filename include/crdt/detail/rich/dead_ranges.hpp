@@ -13,16 +13,17 @@ namespace joinery::crdt::detail {
 /// R7 and R8: the ranges of one name that an edit makes useless, when it erases some letters or
 /// gives them a new range.
 ///
-/// Cost       O(log n) for each bracket of the name among the letters. For each range that loses
-///            letters, the same for the brackets up to the nearest letter that it keeps.
+/// Cost       O(log n) for each range that decides one of the letters, or lies within them. For
+///            each that loses letters, the same for the brackets up to the nearest one that it keeps.
 class dead_ranges {
 public:
     dead_ranges(const rich_view& text, const range_tree& ranges, const selection& edited)
         : text_(text), ranges_(ranges), edited_(edited) {
+        if (edited.is_plain) return;
         find_dead();
         for (const mark_range* unmark : hiding_) {
             const auto hides = [&](const sequence_place& letter) {
-                return ranges_.decider(letter) == unmark && live_mark(letter) != nullptr;
+                return ranges_.decider(letter) == unmark && live_mark(letter, letter) != nullptr;
             };
             if (!dead_.contains(unmark) && !has_letter_outside(*unmark, hides))
                 dead_.insert(unmark);
@@ -31,21 +32,19 @@ public:
 
     std::set<const mark_range*> all() && { return std::move(dead_); }
     /// A mark that will still be around one of the edited letters; null if there is none.
-    const mark_range* mark_beneath() const {
-        for (const sequence_place& letter : stretches_)
-            if (const mark_range* const found = live_mark(letter)) return found;
-        return nullptr;
-    }
+    const mark_range* mark_beneath() const { return live_mark(edited_.first, edited_.last); }
 
 private:
     void find_dead() {
         std::set<const mark_range*> losers;
-        for (sequence_place letter = edited_.first; letter; letter = next_edited(letter)) {
+        for (sequence_place letter = edited_.first; letter;) {
             const mark_range* const decider = ranges_.decider(letter);
-            if (decider == nullptr) continue;
-            stretches_.push_back(letter);
-            losers.insert(decider);
-            if (!decider->is_mark() && live_mark(letter) != nullptr) hiding_.insert(decider);
+            const bool is_unmark = decider != nullptr && !decider->is_mark();
+            if (decider != nullptr) losers.insert(decider);
+            if (is_unmark && live_mark(letter, letter) != nullptr) hiding_.insert(decider);
+            // What lies beneath an unmark matters only until it is known to hide a mark.
+            letter =
+                next_edited(letter, is_unmark && !hiding_.contains(decider) ? nullptr : decider);
         }
         ranges_.for_each({edited_.previous, edited_.last}, {edited_.first, edited_.next},
                          [&](const mark_range& within) { dead_.insert(&within); });
@@ -64,9 +63,9 @@ private:
         dead_.insert(&range);
         hiding_.insert(unmarks.begin(), unmarks.end());
     }
-    const mark_range* live_mark(const sequence_place& letter) const {
-        return ranges_.mark_around(letter,
-                                   [&](const mark_range& mark) { return !dead_.contains(&mark); });
+    const mark_range* live_mark(const sequence_place& first, const sequence_place& last) const {
+        return ranges_.find_mark(first, last,
+                                 [&](const mark_range& mark) { return !dead_.contains(&mark); });
     }
 
     /// Whether `holds` for a letter of a range that is not edited. It tries one letter of each
@@ -88,9 +87,9 @@ private:
         return false;
     }
     /// The first letter of the next stretch among the edited ones.
-    sequence_place next_edited(const sequence_place& letter) const {
+    sequence_place next_edited(const sequence_place& letter, const mark_range* decider) const {
         if (is_same(letter, edited_.last)) return {};
-        const sequence_place bracket = ranges_.next_bracket(letter);
+        const sequence_place bracket = ranges_.next_bracket(letter, decider);
         return bracket && precedes(bracket, edited_.last) ? letter_behind(bracket)
                                                           : sequence_place{};
     }
@@ -104,8 +103,7 @@ private:
     const rich_view& text_;
     const range_tree& ranges_;
     const selection& edited_;
-    std::vector<sequence_place> stretches_; ///< a letter of each edited one that has a range
-    std::set<const mark_range*> hiding_;    ///< unmarks that hid a mark where something changes
+    std::set<const mark_range*> hiding_; ///< unmarks that hid a mark where something changes
     std::set<const mark_range*> dead_;
 };
 

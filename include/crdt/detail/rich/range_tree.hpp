@@ -44,9 +44,14 @@ struct range_summary {
 
     /// Null if there are several.
     const mark_range* only() const { return earliest == latest ? earliest : nullptr; }
-    void add(const range_summary& more) {
-        if (precedes(more.earliest->open, earliest->open)) earliest = more.earliest;
-        if (precedes(latest->open, more.latest->open)) latest = more.latest;
+    /// If only one of the ranges in `more` is new here, naming it saves comparisons.
+    void add(const range_summary& more, const mark_range* only_new = nullptr) {
+        const auto is_new = [&](const mark_range* one) {
+            return only_new == nullptr || one == only_new;
+        };
+        if (is_new(more.earliest) && precedes(more.earliest->open, earliest->open))
+            earliest = more.earliest;
+        if (is_new(more.latest) && precedes(latest->open, more.latest->open)) latest = more.latest;
         greatest = greater(greatest, more.greatest);
         has_mark = has_mark || more.has_mark;
     }
@@ -82,12 +87,14 @@ public:
         });
         return found;
     }
-    /// A mark around a letter for which accept(range) holds; null if there is none.
+    /// A mark that reaches into the letters from `first` to `last`, and for which accept(range)
+    /// holds; null if there is none.
     template <class Accept>
-    const mark_range* mark_around(const sequence_place& letter, Accept accept) const {
+    const mark_range* find_mark(const sequence_place& first, const sequence_place& last,
+                                Accept accept) const {
         const mark_range* found = nullptr;
-        search(letter, {}, [&](const range_summary& some) {
-            if (found != nullptr || !some.has_mark || precedes(letter, some.earliest->open))
+        search(first, {}, [&](const range_summary& some) {
+            if (found != nullptr || !some.has_mark || precedes(last, some.earliest->open))
                 return false;
             if (some.only() != nullptr && accept(*some.only())) found = some.only();
             return true;
@@ -95,10 +102,13 @@ public:
         return found;
     }
 
-    /// The nearest bracket behind a letter; no place if there is none.
-    sequence_place next_bracket(const sequence_place& letter) const {
-        sequence_place found = nearest_closing(letter, right);
+    /// The nearest bracket behind a letter; no place if there is none. If the letter's decider is
+    /// given, brackets of ranges beneath it may be passed over.
+    sequence_place next_bracket(const sequence_place& letter,
+                                const mark_range* decider = nullptr) const {
+        sequence_place found = decider != nullptr ? decider->close : nearest_closing(letter, right);
         search(letter, {}, [&](const range_summary& some) {
+            if (greater(decider, some.greatest) == decider) return false;
             if (precedes(found, some.earliest->open) || precedes(some.latest->open, letter))
                 return false;
             if (precedes(some.earliest->open, letter)) return true;
@@ -107,7 +117,7 @@ public:
         });
         return found;
     }
-    /// The same before it.
+    /// The nearest bracket before a letter; no place if there is none.
     sequence_place previous_bracket(const sequence_place& letter) const {
         sequence_place found = nearest_closing(letter, left);
         search(letter, {}, [&](const range_summary& some) {
@@ -185,9 +195,10 @@ private:
 
     static void insert(link& at, link added) noexcept {
         if (!at) return void(at = std::move(added));
-        at->all.add(added->all);
-        link& next = at->below[side_for(*added->range, *at)];
+        const mark_range& range = *added->range;
+        link& next = at->below[side_for(range, *at)];
         insert(next, std::move(added));
+        at->all.add(next->all, &range);
         balance(at);
     }
     static void erase(link& at, const mark_range& gone) noexcept {

@@ -54,7 +54,7 @@ public:
                                 [&](const auto&, const range_tree& ranges) {
                                     dead_.merge(dead_ranges(text_, ranges, letters).all());
                                 });
-        erased_ += letters.to - letters.from;
+        erases_all_ = letters.to - letters.from == text_.size().letters;
     }
     /// Gives letters a value under a name, or none. R8: an unmark needs a mark beneath it, and
     /// stays if that does.
@@ -111,7 +111,7 @@ private:
                 if (turn == index.greatest_turn()) ++with_greatest;
             });
         const bool loses_turn = with_greatest != 0 && with_greatest == index.greatest_turn_count();
-        const bool needs_no_clock = turn_ != 0 || (erased_ != 0 && erased_ == text_.size().letters);
+        const bool needs_no_clock = turn_ != 0 || erases_all_;
         if (loses_turn || needs_no_clock)
             for (const dot& clock : index.clocks()) claim(clock);
         if (loses_turn && !needs_no_clock)
@@ -177,7 +177,7 @@ private:
     std::vector<causal_context::interval> claimed_;
     std::set<const mark_range*> dead_;
     std::uint64_t turn_ = 0; ///< of the ranges that the edit writes; 0 if there is none
-    std::size_t erased_ = 0; ///< letters
+    bool erases_all_ = false;
 };
 
 } // namespace joinery::crdt::detail

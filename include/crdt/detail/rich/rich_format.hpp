@@ -29,14 +29,7 @@ class running_format {
 public:
     using deciders = std::map<std::string_view, const mark_range*>;
 
-    running_format(const rich_view& text, const sequence_place& first) : text_(text) {
-        if (!text.size().has_brackets()) return;
-        text.index().for_names(first, first,
-                               [&](const std::string& name, const range_tree& ranges) {
-                                   if (const mark_range* const found = ranges.decider(first))
-                                       now_.emplace(name, found);
-                               });
-    }
+    explicit running_format(const rich_view& text) : text_(text) {}
 
     void pass(const sequence_place& place, const bracket& end) {
         const mark_range* const range = text_.index().range(range_id(place, end));
@@ -52,8 +45,10 @@ public:
             if (decider != now_.end() && decider->second == range) ended_.push_back(name);
         }
     }
-    /// For the next letter behind the brackets that were passed. False if nothing has changed.
+    /// For the first letter, and for the next one behind the brackets that were passed. False if
+    /// nothing has changed.
     bool arrive(const sequence_place& letter) {
+        if (!std::exchange(has_started_, true)) start_at(letter);
         for (const std::string_view name : ended_) {
             if (const mark_range* const beneath = text_.index().ranges(name)->decider(letter))
                 now_[name] = beneath;
@@ -67,9 +62,19 @@ public:
     const deciders& now() const { return now_; }
 
 private:
+    void start_at(const sequence_place& letter) {
+        if (!text_.size().has_brackets()) return;
+        text_.index().for_names(letter, letter,
+                                [&](const std::string& name, const range_tree& ranges) {
+                                    if (const mark_range* const found = ranges.decider(letter))
+                                        now_.emplace(name, found);
+                                });
+    }
+
     const rich_view& text_;
     deciders now_;
     std::vector<std::string_view> ended_;
+    bool has_started_ = false;
     bool has_changed_ = true;
 };
 
@@ -78,8 +83,7 @@ private:
 template <class Format, class Letters>
 void for_formats(const rich_view& text, std::size_t from, std::size_t to, Format format,
                  Letters letters) {
-    if (from == to) return;
-    running_format running(text, text.letter_at(from).place);
+    running_format running(text);
     text.for_letters(
         from, to,
         [&](const element_run<characters>& run) {

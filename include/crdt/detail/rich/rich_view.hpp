@@ -6,6 +6,7 @@
 #include "range_index.hpp"
 
 #include <cstddef>
+#include <utility>
 #include <vector>
 
 namespace joinery::crdt::detail {
@@ -21,6 +22,9 @@ struct stretch {
 struct selection {
     std::size_t from = 0, to = 0; ///< equal for letters that are about to be inserted
     sequence_place previous, first, last, next;
+    /// No bracket stands before or among them. The previous letter is then in all their ranges, so
+    /// none of those can die.
+    bool is_plain = false;
 };
 
 /// The elements of a rich text, found by the offsets of its letters. Valid until the text changes.
@@ -78,10 +82,7 @@ public:
 
     /// Precondition: it is there.
     element element_at(std::size_t offset) const {
-        element found;
-        for_runs(offset, offset + 1,
-                 [&](const rich_run& one) { found = {one.first, rich_items::first(one.items)}; });
-        return found;
+        return element_behind(body_.gap_behind(offset));
     }
     /// Beyond an end, which includes the offset -1, there is no place.
     element letter_at(std::size_t offset) const {
@@ -89,13 +90,12 @@ public:
     }
     /// Precondition: there is at least one.
     selection select(std::size_t from, std::size_t to) const {
-        return {from,
-                to,
-                letter_at(from - 1).place,
-                letter_at(from).place,
-                letter_at(to - 1).place,
-                letter_at(to).place};
+        const std::size_t start = elements_for(from), end = elements_for(to);
+        const auto [previous, first] = letters_at(from, start);
+        const auto [last, next] = letters_at(to, end);
+        return {from, to, previous, first.place, last, next.place, end - start == to - from};
     }
+
     /// Where the letters of some runs of this text are, which come in its order.
     std::vector<stretch> stretches_of(const rich_store::runs& runs) const {
         std::vector<stretch> all;
@@ -119,7 +119,8 @@ public:
     template <class Letters, class End>
     void for_letters(std::size_t from, std::size_t to, Letters letters, End end) const {
         if (from == to) return;
-        for_runs(elements_for(from + 1) - 1, elements_for(to),
+        const std::size_t first = elements_for(from + 1) - 1;
+        for_runs(first, to == from + 1 ? first + 1 : elements_for(to),
                  [&](const rich_run& run) { for_parts(run, letters, end); });
     }
     template <class Letters>
@@ -128,6 +129,21 @@ public:
     }
 
 private:
+    /// The letters on both sides of an offset. `elements` are those up to the left one.
+    std::pair<sequence_place, element> letters_at(std::size_t offset, std::size_t elements) const {
+        const auto gap = body_.gap_behind(elements);
+        const element right = elements != size().count ? element_behind(gap) : element{};
+        return {body_.in_order().before(gap),
+                right.value.end == nullptr ? right : letter_at(offset)};
+    }
+    element element_behind(const sequence_body<rich_items>::gap& gap) const {
+        element found;
+        body_.for_runs(gap, 1, [&](const sequence_place& place, const auto& one, std::size_t) {
+            found = {place, rich_items::first(one)};
+        });
+        return found;
+    }
+
     const sequence_body<rich_items>& body_;
 };
 
