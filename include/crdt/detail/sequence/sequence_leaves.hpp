@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "prefix_sums.hpp"
 #include "sequence_leaf.hpp"
 
 #include <algorithm>
@@ -14,53 +15,12 @@
 
 namespace joinery::crdt::detail {
 
-/// The sizes of many parts, to be summed up from the first.
-///
-/// State      sums of stretches whose lengths are powers of two.
-/// Cost       before, find and add O(log parts).
-/// Source     Fenwick 1994.
-template <class Size>
-class prefix_sums {
-public:
-    /// So many parts ask for no memory.
-    void reserve(std::size_t n) { sums_.reserve(n); }
-    template <class Parts>
-    void assign(const Parts& parts) noexcept {
-        sums_.clear();
-        for (const auto& part : parts) sums_.push_back(part->size());
-        for (std::size_t i = 1; i <= sums_.size(); ++i)
-            if (const auto next = i + (i & (~i + 1)); next <= sums_.size())
-                sums_[next - 1] += sums_[i - 1];
-    }
-    void add(std::size_t part, const Size& more) {
-        for (auto i = part + 1; i <= sums_.size(); i += i & (~i + 1)) sums_[i - 1] += more;
-    }
-    Size before(std::size_t part) const {
-        Size sum;
-        for (auto i = part; i != 0; i &= i - 1) sum += sums_[i - 1];
-        return sum;
-    }
-    /// The last part that begins below `offset`, or the first one; `offset` is then what is left.
-    std::size_t find(std::size_t Size::* unit, std::size_t& offset) const {
-        std::size_t part = 0;
-        for (auto step = std::bit_floor(sums_.size()); step != 0; step /= 2) {
-            if (part + step > sums_.size() || sums_[part + step - 1].*unit >= offset) continue;
-            part += step;
-            offset -= sums_[part - 1].*unit;
-        }
-        return part;
-    }
-
-private:
-    std::vector<Size> sums_;
-};
-
 /// All elements of a large sequence in order.
 ///
 /// State      leaves, and the sums of their sizes.
 /// Invariant  no leaf is empty. The shape does not show.
-/// Cost       find O(log n); insert and erase the same plus the size of a leaf, and what one in
-///            some thousand needs for a pointer to each leaf.
+/// Cost       find O(log n); insert and erase the same plus the size of a leaf, and when a leaf
+///            comes or goes, a few instructions for each leaf behind it.
 template <class Items>
 class sequence_leaves {
 public:
@@ -132,13 +92,13 @@ public:
         try {
             all_[at.leaf]->insert(at.in, first, added, n);
         } catch (...) {
-            if (all_[at.leaf]->empty()) all_.erase(all_.begin() + offset(at.leaf));
+            if (all_[at.leaf]->empty()) drop(at.leaf, at.leaf + 1);
             throw;
         }
         auto more = all_[at.leaf]->size();
         more -= old;
         size_ += more;
-        if (!stale_) sums_.add(at.leaf, more);
+        sums_.add(at.leaf, more);
     }
 
     /// See sequence_leaf::lengthen.
@@ -186,17 +146,14 @@ public:
             auto less = all_[i]->size();
             less -= old; // modulo 2^64
             size_ += less;
-            if (!stale_) sums_.add(i, less);
+            sums_.add(i, less);
             n -= here;
         }
         tend(at);
     }
 
     /// To be called after changes, before anything is found by an offset.
-    void settle() noexcept {
-        if (stale_) sums_.assign(all_);
-        stale_ = false;
-    }
+    void settle() noexcept { sums_.settle(); }
 
 private:
     static std::ptrdiff_t offset(std::size_t n) { return static_cast<std::ptrdiff_t>(n); }
@@ -213,7 +170,7 @@ private:
         all_.reserve(std::bit_ceil(all_.size() + 1));
         auto made = std::make_unique<leaf>();
         if (behind) {
-            all_.insert(all_.begin() + offset(next), std::move(made));
+            put(next, std::move(made));
             at = {next, {}};
         } else {
             const auto elements = [&] {
@@ -223,13 +180,22 @@ private:
             }();
             all_[at.leaf]->split_into(*made);
             const auto left = all_[at.leaf]->size().count;
-            all_.insert(all_.begin() + offset(at.leaf + 1), std::move(made));
+            put(at.leaf + 1, std::move(made));
+            sums_.set(at.leaf, all_[at.leaf]->size());
             if (elements > left)
                 at = {at.leaf + 1, all_[at.leaf + 1]->gap_behind(elements - left)};
             else
                 at.in = all_[at.leaf]->gap_behind(elements);
         }
-        stale_ = true;
+    }
+    /// Precondition: there is room for one more.
+    void put(std::size_t at, std::unique_ptr<leaf> added) noexcept {
+        sums_.insert(at, added->size());
+        all_.insert(all_.begin() + offset(at), std::move(added));
+    }
+    void drop(std::size_t from, std::size_t to) noexcept {
+        sums_.erase(from, to);
+        all_.erase(all_.begin() + offset(from), all_.begin() + offset(to));
     }
 
     /// Drops leaves that are empty around a gap, and joins small ones.
@@ -237,10 +203,7 @@ private:
         auto end = at.leaf;
         while (end < all_.size() && (end == at.leaf || all_[end]->empty())) ++end;
         const auto from = at.leaf + (all_[at.leaf]->empty() ? 0U : 1U);
-        if (from != end) {
-            all_.erase(all_.begin() + offset(from), all_.begin() + offset(end));
-            stale_ = true;
-        }
+        if (from != end) drop(from, end);
         if (all_.empty() || (from == 0 && at.leaf == 0)) return void(at = {});
         if (from == at.leaf) { // the gap is behind what was before the leaf
             --at.leaf;
@@ -250,8 +213,8 @@ private:
             all_[at.leaf]->can_take(*all_[at.leaf + 1])) {
             try {
                 all_[at.leaf]->take(*all_[at.leaf + 1]);
-                all_.erase(all_.begin() + offset(at.leaf + 1));
-                stale_ = true;
+                drop(at.leaf + 1, at.leaf + 2);
+                sums_.set(at.leaf, all_[at.leaf]->size());
             } catch (const std::bad_alloc&) { // they stay apart
             }
         }
@@ -261,7 +224,6 @@ private:
     prefix_sums<size_type> sums_;
     size_type size_;
     std::size_t holes_ = 0;
-    bool stale_ = false;
 };
 
 } // namespace joinery::crdt::detail
