@@ -27,7 +27,11 @@ inline constexpr rich_view::unit rich_size_in<bytes> = &rich_size::bytes;
 ///            bracket that is passed.
 class running_format {
 public:
-    using deciders = std::map<std::string_view, const mark_range*>;
+    struct entry {
+        const mark_range* decider = nullptr;
+        std::size_t around = 0; ///< at least the number of ranges that have opened and not closed
+    };
+    using deciders = std::map<std::string_view, entry>;
 
     explicit running_format(const rich_view& text) : text_(text) {}
 
@@ -36,13 +40,15 @@ public:
         if (range == nullptr) return;
         const std::string_view name = range->style->name;
         if (is_same(place, range->open)) {
-            const mark_range*& decider = now_[name];
-            if (greater(decider, range) != range) return;
-            decider = range;
+            entry& named = now_[name];
+            ++named.around;
+            if (greater(named.decider, range) != range) return;
+            named.decider = range;
             has_changed_ = true;
         } else if (is_same(place, range->close)) {
-            const auto decider = now_.find(name);
-            if (decider != now_.end() && decider->second == range) ended_.push_back(name);
+            entry& named = now_.at(name);
+            --named.around;
+            if (named.decider == range) ended_.push_back(name);
         }
     }
     /// For the first letter, and for the next one behind the brackets that were passed. False if
@@ -50,10 +56,10 @@ public:
     bool arrive(const sequence_place& letter) {
         if (!std::exchange(has_started_, true)) start_at(letter);
         for (const std::string_view name : ended_) {
-            if (const mark_range* const beneath = text_.index().ranges(name)->decider(letter))
-                now_[name] = beneath;
-            else
-                now_.erase(name);
+            entry& named = now_[name];
+            named.decider =
+                named.around != 0 ? text_.index().ranges(name)->decider(letter) : nullptr;
+            if (named.decider == nullptr) now_.erase(name);
             has_changed_ = true;
         }
         ended_.clear();
@@ -67,7 +73,7 @@ private:
         text_.index().for_names(letter, letter,
                                 [&](const std::string& name, const range_tree& ranges) {
                                     if (const mark_range* const found = ranges.decider(letter))
-                                        now_.emplace(name, found);
+                                        now_.emplace(name, entry{found, text_.size().count});
                                 });
     }
 
@@ -95,8 +101,9 @@ void for_formats(const rich_view& text, std::size_t from, std::size_t to, Format
 
 inline std::map<std::string, std::string> marks_of(const running_format::deciders& all) {
     std::map<std::string, std::string> marks;
-    for (const auto& [name, range] : all)
-        if (range->is_mark()) marks.emplace_hint(marks.end(), name, *range->style->value);
+    for (const auto& [name, named] : all)
+        if (const auto& value = named.decider->style->value)
+            marks.emplace_hint(marks.end(), name, *value);
     return marks;
 }
 

@@ -31,8 +31,8 @@ inline std::vector<shown_span> shown_spans_of(const rich_view& text) {
     std::vector<shown_span> all;
     const auto begin_span = [&](const running_format::deciders& format) {
         shown_span next{{}, marks_of(format), {}};
-        for (const auto& [name, range] : format)
-            if (range->is_mark() && !range->style->grows) next.stays.emplace(name);
+        for (const auto& [name, named] : format)
+            if (named.decider->is_mark() && !named.decider->style->grows) next.stays.emplace(name);
         if (all.empty() || all.back().marks != next.marks || all.back().stays != next.stays)
             all.push_back(std::move(next));
     };
