@@ -2,6 +2,8 @@
 // Has generated cases.
 // Random histories of a rich text, against a plain editor and the log of Peritext.
 #include <cstddef>
+#include <map>
+#include <vector>
 
 #include <doctest/doctest.h>
 
@@ -74,6 +76,33 @@ void play_with_lagging_reader(rng& random) {
     }
 }
 
+/// Edits, and sometimes erases what is left of an earlier insertion.
+void play_with_taking_back(rng& random) {
+    rich_text text;
+    page shown;
+    typist hands({.longest_insertion = 8, .name_count = 3});
+    std::vector<rich_text> insertions;
+    std::map<crdt::anchor, std::size_t> typed_by; // the number of each letter's insertion
+    for (int step = 0; step < 100; ++step) {
+        const edit change = hands.next(shown.size(), random);
+        const rich_text delta = update_of<rich_text>(change, shown, random)(text, {1});
+        shown = page_of(text.content());
+        if (change.kind == action::insert) {
+            for (std::size_t i = change.at; i < change.at + change.n; ++i)
+                typed_by[text.anchor(i)] = insertions.size();
+            insertions.push_back(delta);
+        }
+        if (shown.empty() || !random.chance(1, 10)) continue;
+
+        const std::size_t chosen = typed_by.at(text.anchor(index_below(shown.size(), random)));
+        for (std::size_t i = shown.size(); i-- > 0;)
+            if (typed_by.at(text.anchor(i)) == chosen) replace(shown, i, 1, {});
+        text.erase({1}, insertions[chosen]);
+        expect(page_of(text.content()) == shown, "taking back differs from erasing each letter");
+        check_no_history(snapshot(text.content()), shown);
+    }
+}
+
 } // namespace
 
 TEST_CASE("rich_text: three writers who undo and redo converge, and their editors follow") {
@@ -86,6 +115,21 @@ TEST_CASE("rich_text: writers who take turns see a plain editor, and store only 
 
 TEST_CASE("rich_text: one writer's undo and redo are exact, and store only what shows") {
     play_seeds(500, [](rng& random) { play_alone({}, 150, true, random); });
+}
+
+TEST_CASE("rich_text: taking an insertion back erases its letters, and the marks of only those") {
+    play_seeds(1000, play_with_taking_back);
+}
+
+TEST_CASE("rich_text: taking back an insertion in two parts removes the range around both") {
+    rich_text text;
+    const rich_text inserted = text.insert({1}, 0, "abcd");
+    text.insert({1}, 2, "X");
+    text.mark({1}, 0, 5, "bold");
+    text.unmark({1}, 2, 1, "bold");
+    text.erase({1}, inserted);
+    CHECK(text.value() == "X");
+    CHECK_NOTHROW(check_no_history(snapshot(text.content()), page_of(text.content())));
 }
 
 TEST_CASE("rich_text: a later mark beats the ranges whose removal a reader has missed") {
