@@ -69,11 +69,17 @@ private:
     /// Goes through the parts from the end of the text on which brackets of this side can hang.
     static void attach(auto&& parts, anchor_side side) {
         sequence_place neighbour;
+        bool is_bracket = false; // none is attached to a bracket, which may be attached itself
         for (part& each : parts) {
             const bunch_node* const bunch = each.run.first.in;
-            if (each.may_attach && side_of(bunch) == side && is_same(base_of(bunch), neighbour))
+            if (each.may_attach && !is_bracket && side_of(bunch) == side &&
+                is_same(base_of(bunch), neighbour))
                 each.side = side;
-            if (!each.side) neighbour = each.run.place(side == after ? each.run.count - 1 : 0);
+            if (each.side) continue;
+            const std::size_t nearest = side == after ? each.run.count - 1 : 0;
+            neighbour = each.run.place(nearest);
+            is_bracket =
+                each.run.items.has_brackets() && each.run.part(nearest, 1).items.has_brackets();
         }
     }
 
