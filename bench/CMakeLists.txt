@@ -33,9 +33,17 @@ add_executable(joinery_bench_driver EXCLUDE_FROM_ALL ${driver_sources})
 target_link_libraries(joinery_bench_driver PRIVATE joinery::joinery joinery_dev)
 target_compile_options(joinery_bench_driver PRIVATE -O3)
 target_compile_definitions(joinery_bench_driver PRIVATE NDEBUG)
-foreach(subject crdt text merkle)
+foreach(subject crdt merkle)
   add_dependencies(joinery_bench_${subject} joinery_bench_driver)
 endforeach()
+
+# The workloads of plain and rich text.
+add_executable(joinery_bench_texts EXCLUDE_FROM_ALL
+  drivers/joinery/main.cpp drivers/joinery/text.cpp drivers/rich/workloads.cpp)
+target_link_libraries(joinery_bench_texts PRIVATE joinery::joinery joinery_dev)
+target_compile_options(joinery_bench_texts PRIVATE -O3)
+target_compile_definitions(joinery_bench_texts PRIVATE NDEBUG)
+add_dependencies(joinery_bench_text joinery_bench_texts)
 
 # The workloads of apps are also built with -O2, as most programs are.
 file(GLOB app_sources CONFIGURE_DEPENDS drivers/apps/*.cpp)

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-// The rows of crdt::text. bench/text/histories puts the editing histories into the folder
-// JOINERY_BENCH_TEXT.
+// The rows of crdt::text and crdt::rich_text. bench/text/histories puts the editing histories into
+// the folder JOINERY_BENCH_TEXT.
 #include "drivers/comparison.hpp"
 #include "measure.hpp"
 #include "rows.hpp"
+#include "text/rich.hpp"
 
 #include <crdt/text.hpp>
 #include <wire/codec.hpp>
@@ -37,7 +38,7 @@ void history(bench::rows& rows, const std::string& name, const std::string& fold
     const drivers::words arguments{"text", folder + "/" + name + ".edits", "9"};
     const drivers::comparison sides{
         prefix,
-        drivers::ours(arguments),
+        drivers::ours(arguments, "joinery_bench_texts"),
         {drivers::diamond_types.with(arguments), drivers::loro.with(arguments)},
         {{"typed", "typed", "ms"},
          {"update", "deltas made", "ms"},
@@ -108,5 +109,6 @@ int main(int argc, char** argv) {
     history(rows, "automerge-paper", folder, 45);
     history(rows, "seph-blog1", folder, 72);
     long_lives(rows);
+    bench::rich::add_rows(rows, std::string(folder) + "/seph-blog1.edits");
     return rows.finish();
 }

@@ -29,6 +29,8 @@ struct comparison {
     std::vector<quantity> quantities;
     std::map<std::string, aim> aims; ///< by a row's name without the prefix
     bool has_peers_figures = false;  ///< adds the rows "..., PEER" with a peer's own figure
+    bool checks_values = true;       ///< false if the peers run another workload
+    int turns = round_count;
 
     void add_rows(rows& table) const {
         std::vector<const side*> sides;
@@ -67,10 +69,12 @@ private:
 
     results take_turns(const std::vector<const side*>& others) const {
         results measured;
-        for (int round = 0; round < round_count; ++round) {
+        for (int round = 0; round < turns; ++round) {
             const figures& own = measured[joinery.name].emplace_back(run(joinery));
-            for (const side* other : others)
-                require_same_value(own, *other, measured[other->name].emplace_back(run(*other)));
+            for (const side* other : others) {
+                const figures& theirs = measured[other->name].emplace_back(run(*other));
+                if (checks_values) require_same_value(own, *other, theirs);
+            }
         }
         return measured;
     }

@@ -6,6 +6,7 @@ pub mod editor;
 pub mod encoding;
 pub mod figures;
 pub mod meters;
+pub mod rich_text;
 pub mod scene;
 pub mod text;
 pub mod with_crdts;

@@ -3,6 +3,7 @@
 mod collection;
 mod document;
 mod paste;
+mod rich_text;
 mod text;
 mod tree;
 mod undo;
@@ -18,6 +19,7 @@ fn main() {
         "moves" => tree::time_moves(&arguments),
         "tree-sizes" => tree::measure_sizes(),
         "undo" => undo::run(&arguments),
+        name if name.starts_with("rich-") => run_rich_text(&arguments),
         _ => run_collection(&arguments),
     }
 }
@@ -29,5 +31,13 @@ fn run_collection(arguments: &[String]) {
         "sets" => run::<Collection<SETS>>(arguments),
         "counters" => run::<Collection<COUNTERS>>(arguments),
         other => panic!("loro has no {other}"),
+    }
+}
+
+fn run_rich_text(arguments: &[String]) {
+    if arguments.last().unwrap() == "without-history" {
+        workloads::rich_text::run::<rich_text::Text<false>>(arguments);
+    } else {
+        workloads::rich_text::run::<rich_text::Text<true>>(arguments);
     }
 }

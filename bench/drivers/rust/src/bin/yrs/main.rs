@@ -2,6 +2,7 @@
 //! The crate yrs.
 mod collection;
 mod keystrokes;
+mod rich_text;
 
 use collection::{Collection, COUNTER, LWW_MAP, SET, SETS};
 use workloads::collection::run;
@@ -10,6 +11,9 @@ fn main() {
     let arguments = workloads::arguments();
     match arguments[0].as_str() {
         "keystrokes" => keystrokes::run(&arguments),
+        name if name.starts_with("rich-") => {
+            workloads::rich_text::run::<rich_text::Text>(&arguments);
+        }
         _ => run_collection(&arguments),
     }
 }
