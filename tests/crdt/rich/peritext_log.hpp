@@ -34,6 +34,10 @@ public:
         std::size_t name = 0;
         char value = plain_editor::no_value;
         Position from, to;
+
+        bool covers(const Position& letter, std::size_t of_name) const {
+            return name == of_name && from <= letter && letter < to;
+        }
     };
 
     /// Returns the number of a new edit, whose writer has seen these.
@@ -45,34 +49,34 @@ public:
     void add_letter(const Position& letter, std::size_t edit) { typed_by_[letter] = edit; }
     void add_write(write added) { writes_.push_back(std::move(added)); }
     /// Notes that a text without tombstones keeps nothing of a write from this edit on.
-    void add_drop(write dropped, std::size_t edit) {
-        dropped.edit = edit;
-        drops_.push_back(std::move(dropped));
-    }
+    void add_drop(write dropped, std::size_t edit) { drops_.push_back({std::move(dropped), edit}); }
 
     /// Once all edits have arrived, a letter must have the value of a write around it that no other
     /// write around it has seen. Peritext leaves the choice among those to the ids.
     verdict judge(const Position& letter, std::size_t name, char value) const {
-        const auto writes = around(writes_, letter, name);
+        const auto writes = around(letter, name);
         if (writes.empty())
             return value == plain_editor::no_value ? verdict::allowed : verdict::wrong;
         for (const write* each : writes)
             if (each->value == value && !is_replaced(*each, writes)) return verdict::allowed;
-        for (const write* drop : around(drops_, letter, name))
-            if (!has_seen(drop->edit, typed_by_.at(letter)) || lacks_older(drop->edit, writes))
+        for (const drop& each : drops_)
+            if (each.dropped.covers(letter, name) &&
+                (!has_seen(each.edit, typed_by_.at(letter)) || lacks_older(each, writes)))
                 return verdict::known_limit;
         return verdict::wrong;
     }
 
 private:
     using some_writes = std::vector<const write*>;
+    struct drop {
+        write dropped;
+        std::size_t edit = 0;
+    };
 
-    static some_writes around(const std::vector<write>& all, const Position& letter,
-                              std::size_t name) {
+    some_writes around(const Position& letter, std::size_t name) const {
         some_writes found;
-        for (const write& each : all)
-            if (each.name == name && each.from <= letter && letter < each.to)
-                found.push_back(&each);
+        for (const write& each : writes_)
+            if (each.covers(letter, name)) found.push_back(&each);
         return found;
     }
 
@@ -83,18 +87,22 @@ private:
             return newer->edit != older.edit && has_seen(newer->edit, older.edit);
         });
     }
-    /// Whether an edit has seen one of the writes, but not one that this has replaced.
-    bool lacks_older(std::size_t edit, const some_writes& writes) const {
-        for (const write* newer : writes)
+    /// Whether the dropping edit knew one of the writes, but not one that this has replaced.
+    /// It knew the dropped one even if it had only some parts of that delta.
+    bool lacks_older(const drop& of, const some_writes& writes) const {
+        for (const write* newer : writes) {
+            if (newer->edit != of.dropped.edit && !has_seen(of.edit, newer->edit)) continue;
             for (const write* older : writes)
-                if (has_seen(edit, newer->edit) && has_seen(newer->edit, older->edit) &&
-                    !has_seen(edit, older->edit))
+                if (older != newer && has_seen(newer->edit, older->edit) &&
+                    !has_seen(of.edit, older->edit))
                     return true;
+        }
         return false;
     }
 
     std::vector<edit_set> seen_by_; ///< each has seen itself
-    std::vector<write> writes_, drops_;
+    std::vector<write> writes_;
+    std::vector<drop> drops_;
     std::map<Position, std::size_t> typed_by_;
 };
 
