@@ -106,6 +106,7 @@ foreach(family wire counters sets maps registers causal logs sequences stream go
 endforeach()
 joinery_fuzz_target(decoders brief)
 joinery_fuzz_target(decoders ordered_tree)
+joinery_fuzz_target(decoders rich_text)
 
 foreach(name receive repair transfer sweep files members recovery trace channel shard_node
     checkpointer journal compression bundle stored_document set_folder)

@@ -61,18 +61,28 @@ void write_family(const golden::family& family, folder to) {
     }
 }
 
-// Each ordered tree alone, and merged into those before it.
-void write_ordered_trees(folder to) {
-    const golden::family causal = golden::causal_family();
+// Each value of a type alone, and merged into those before it.
+void write_merges(const golden::family& family, std::string_view type, folder to) {
     fuzz::bytes all;
-    for (const golden::vector& v : causal.vectors) {
-        if (v.type != "ordered_tree<string>") continue;
+    for (const golden::vector& v : family.vectors) {
+        if (v.type != type) continue;
         fuzz::bytes seed{std::byte{0}};
         append_part(seed, fuzz::view(v.encoding).subspan(7));
         to.add(seed);
         all.insert(all.end(), seed.begin(), seed.end());
     }
     to.add(all);
+}
+
+// Random bytes are steps of all kinds.
+void write_rich_texts(folder to) {
+    joinery::gossip::random random(1);
+    for (int i = 0; i < 30; ++i) {
+        fuzz::bytes seed(160);
+        for (std::byte& each : seed) each = static_cast<std::byte>(random.below(256));
+        to.add(seed);
+    }
+    write_merges(golden::sequences_family(), "rich_text", to);
 }
 
 // Enough rows for a block, in each format.
@@ -424,7 +434,9 @@ int main(int argc, char** argv) {
         for (const golden::family& each : golden::all_families())
             write_family(each, folder(root / each.name));
         write_engines(folder(root / "receive"), folder(root / "repair"), folder(root / "files"));
-        write_ordered_trees(folder(root / "ordered_tree"));
+        write_merges(golden::causal_family(), "ordered_tree<string>",
+                     folder(root / "ordered_tree"));
+        write_rich_texts(folder(root / "rich_text"));
         folder(root / "brief") // a register's overwrite
             .add(joinery::wire::from_hex(
                 "07010100000000000000010001010100000000000000010001020161"));

@@ -121,7 +121,8 @@ def attached_sides(placed):
         for i, each in order:
             owner = each.path[-1][4]
             path = attached_path(nearest, int(side == AFTER), side, owner, each.index)
-            if not is_letter(each.element) and each.path == path:
+            may_carry = all(is_letter(base.element) for base in nearest)
+            if may_carry and not is_letter(each.element) and each.path == path:
                 sides[i] = side
             if i not in sides:
                 nearest = [each]
