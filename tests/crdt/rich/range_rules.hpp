@@ -120,6 +120,7 @@ inline bool kills(const edit& change, const range& old, const snapshot& before) 
 
 /// In any state, an erase, a mark or an unmark removes what it makes useless, and nothing else.
 inline void check_removals(const edit& change, const snapshot& before, const snapshot& after) {
+    if (after.size() == 0) return expect(after.ranges().empty(), "an emptied text holds a bracket");
     for (const auto& [id, old] : before.ranges()) {
         if (old.is_clock()) continue;
         const auto kept = after.ranges().find(id);

@@ -13,6 +13,7 @@
 namespace rich_costs_test {
 
 namespace crdt = joinery::crdt;
+namespace wire = joinery::wire;
 using crdt::rich_text;
 
 constexpr crdt::replica_id anna{1};
@@ -82,6 +83,31 @@ TEST_CASE("typing with a changing format stays as fast, for the writer and for a
         send(text.insert(anna, text.size(), " "));
         send(text.unmark(anna, text.size() - 1, 1, "bold"));
     });
+}
+
+TEST_CASE("erasing a word near the start of such a text stays as fast, and reports little") {
+    const auto time_of_erasing = [](std::size_t words) {
+        rich_text text;
+        for (std::size_t i = 0; i != words; ++i) {
+            text.insert(anna, 2 * i, "w ");
+            text.mark(anna, 2 * i, 2, "bold");
+            text.unmark(anna, 2 * i + 1, 1, "bold");
+        }
+        rich_text reader = wire::decode<rich_text>(wire::encode(text));
+        std::size_t reported = 0;
+        std::clock_t least = std::numeric_limits<std::clock_t>::max();
+        for (int attempt = 0; attempt != 5; ++attempt) {
+            const std::clock_t start = std::clock();
+            reader.merge<crdt::utf16>(
+                text.erase(anna, 2, 2), [](const crdt::splice&) {},
+                [&](const crdt::text_span&) { ++reported; });
+            least = std::min(least, std::clock() - start);
+        }
+        CHECK(reported <= 10);
+        CHECK((reader.spans() == text.spans()));
+        return std::max<std::clock_t>(least, 1);
+    };
+    CHECK(time_of_erasing(600) / time_of_erasing(20) < 10);
 }
 
 } // namespace rich_costs_test

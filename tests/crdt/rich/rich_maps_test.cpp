@@ -91,6 +91,18 @@ TEST_CASE("a key leaves its map when the insertion of its marked letters is eras
     CHECK(all.empty());
 }
 
+TEST_CASE("the empty range of a race at an end of a text leaves with all the letters") {
+    constexpr crdt::replica_id one{1}, other{2};
+    crdt::rich_text text;
+    text.insert(one, 0, "ab");
+    const crdt::rich_text marked = crdt::rich_text(text).mark(other, 1, 1, "bold");
+    text.erase(one, 1, 1);
+    text.merge(marked);
+    REQUIRE(text.content().dot_count() == 3);
+    text.erase(one, 0, 1);
+    CHECK(text.content().dot_count() == 0);
+}
+
 TEST_CASE("a row gives its rich text with its marks") {
     rich_cards all;
     for (const edit f : {write_fox, embolden}) update(all, anna, "key", f);

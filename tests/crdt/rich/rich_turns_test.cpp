@@ -19,7 +19,7 @@ namespace wire = joinery::wire;
 using crdt::rich_text;
 using joinery::testing::marked_up;
 
-constexpr crdt::replica_id anna{1}, faulty{9};
+constexpr crdt::replica_id anna{1}, bert{2}, faulty{9};
 
 /// The delta of a mark with the value "lime", whose turn of one byte is replaced by 2^64 - 1.
 rich_text with_last_turn(const rich_text& delta) {
@@ -61,6 +61,20 @@ TEST_CASE("marks go on working after a peer has used up the turns") {
     CHECK(!text.spans(3, 1)[0].marks.contains("link"));
     CHECK((other == text));
     CHECK((wire::decode<rich_text>(wire::encode(text)) == text));
+}
+
+TEST_CASE("ranges do not multiply if two writers meet the last turn at once, again and again") {
+    rich_text text;
+    text.insert(anna, 0, "one two six");
+    text.mark(anna, 0, 3, "bold");
+    for (int round = 0; round != 8; ++round) {
+        text.merge(with_last_turn(rich_text(text).mark(faulty, 4, 3, "colour", "lime")));
+        const rich_text by_bert = rich_text(text).mark(bert, 8, 3, "italic");
+        text.mark(anna, 8, 3, "italic");
+        text.merge(by_bert);
+    }
+    CHECK(marked_up(text) == "[bold:one] [colour=lime:two] [italic:six]");
+    CHECK(text.content().dot_count() - text.size() <= 12);
 }
 
 } // namespace rich_turns_test

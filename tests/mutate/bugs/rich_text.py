@@ -38,13 +38,11 @@ BUGS: dict[str, list[Edit]] = {
     "r8_waiting_unmarks_go": instead(
         DEAD, "is_unmark && live_mark(letter, letter) != nullptr", "is_unmark"
     ),
-    "r9_no_clock": instead(EDIT, "loses_turn && !needs_no_clock", "false"),
-    "r9_clocks_pile_up": instead(EDIT, "loses_turn || needs_no_clock", "needs_no_clock"),
+    "r9_no_clock": instead(EDIT, "loses_turn && !writes", "false"),
+    "r9_clocks_pile_up": instead(EDIT, "loses_turn || writes", "writes"),
     "r11_new_letters_unreported": unless(CHANGES, "all.emplace_back(from, from + n);"),
-    "r11_new_ranges_unreported": unless(CHANGES, "add_range(range->open, range->close);"),
-    "r11_old_ranges_unreported": unless(
-        CHANGES, "add_range(range.open.place(), range.close.place());"
-    ),
+    "r11_new_ranges_unreported": unless(CHANGES, "for_decided(text, add_between);"),
+    "r11_old_ranges_unreported": unless(CHANGES, "add_between(old.from.place(), old.to.place());"),
     "index_keeps_turns": unless(INDEX, "turns_.erase(end.turn);"),
     "index_keeps_extent": instead(
         INDEX,

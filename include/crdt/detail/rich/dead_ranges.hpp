@@ -22,8 +22,8 @@ public:
         if (edited.is_plain) return;
         find_dead();
         for (const mark_range* unmark : hiding_) {
-            const auto hides = [&](const sequence_place& letter) {
-                return ranges_.decider(letter) == unmark && live_mark(letter, letter) != nullptr;
+            const auto hides = [&](const sequence_place& letter, const mark_range* decider) {
+                return decider == unmark && live_mark(letter, letter) != nullptr;
             };
             if (!dead_.contains(unmark) && !has_letter_outside(*unmark, hides))
                 dead_.insert(unmark);
@@ -54,8 +54,7 @@ private:
     /// Notes a range that decides no other letter, and the unmarks that have hidden it.
     void judge(const mark_range& range) {
         std::vector<const mark_range*> unmarks;
-        const auto decides = [&](const sequence_place& letter) {
-            const mark_range* const decider = ranges_.decider(letter);
+        const auto decides = [&](const sequence_place&, const mark_range* decider) {
             if (range.is_mark() && !decider->is_mark()) unmarks.push_back(decider);
             return decider == &range;
         };
@@ -68,36 +67,38 @@ private:
                                  [&](const mark_range& mark) { return !dead_.contains(&mark); });
     }
 
-    /// Whether `holds` for a letter of a range that is not edited. It tries one letter of each
-    /// stretch between brackets, outwards from the edit and on both sides in turn.
+    /// Whether holds(letter, decider) for a letter of a range that is not edited. It tries one
+    /// letter of each stretch between brackets, outwards from the edit and on both sides in turn.
     template <class Holds>
     bool has_letter_outside(const mark_range& range, Holds holds) const {
         sequence_place left = edited_.previous, right = edited_.next;
-        if (left && precedes(range.close, left)) left = letter_before(range.close);
-        if (right && precedes(right, range.open)) right = letter_behind(range.open);
-        const auto is_found = [&](sequence_place& letter) {
-            if (letter && !range.is_around(letter)) letter = {};
-            return letter && holds(letter);
+        if (left && precedes(range.close, left)) left = text_.letter_before(range.close);
+        if (right && precedes(right, range.open)) right = text_.letter_behind(range.open);
+        // Beneath a greater mark the range decides nothing, and unmarks still hide that mark.
+        const auto is_passed = [&](const mark_range* decider) {
+            return decider != &range && (decider->is_mark() || !range.is_mark());
         };
-        while (left || right) {
-            if (is_found(left) || is_found(right)) return true;
-            if (left) left = letter_before(ranges_.previous_bracket(left));
-            if (right) right = letter_behind(ranges_.next_bracket(right));
+        const auto decider_within = [&](const sequence_place& letter) {
+            return letter && range.is_around(letter) ? ranges_.decider(letter) : nullptr;
+        };
+        while (true) {
+            const mark_range* const a = decider_within(left);
+            if (a != nullptr && holds(left, a)) return true;
+            const mark_range* const b = decider_within(right);
+            if (b != nullptr && holds(right, b)) return true;
+            if (a == nullptr && b == nullptr) return false;
+            if (a != nullptr)
+                left = text_.letter_before(is_passed(a) ? a->open : ranges_.previous_bracket(left));
+            if (b != nullptr)
+                right = text_.letter_behind(is_passed(b) ? b->close : ranges_.next_bracket(right));
         }
-        return false;
     }
     /// The first letter of the next stretch among the edited ones.
     sequence_place next_edited(const sequence_place& letter, const mark_range* decider) const {
         if (is_same(letter, edited_.last)) return {};
         const sequence_place bracket = ranges_.next_bracket(letter, decider);
-        return bracket && precedes(bracket, edited_.last) ? letter_behind(bracket)
+        return bracket && precedes(bracket, edited_.last) ? text_.letter_behind(bracket)
                                                           : sequence_place{};
-    }
-    sequence_place letter_before(const sequence_place& bracket) const {
-        return text_.letter_at(text_.letters_before(bracket, compare_near) - 1).place;
-    }
-    sequence_place letter_behind(const sequence_place& bracket) const {
-        return text_.letter_at(text_.letters_before(bracket, compare_near)).place;
     }
 
     const rich_view& text_;

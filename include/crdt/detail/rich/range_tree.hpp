@@ -109,9 +109,9 @@ public:
         sequence_place found = decider != nullptr ? decider->close : nearest_closing(letter, right);
         search(letter, {}, [&](const range_summary& some) {
             if (greater(decider, some.greatest) == decider) return false;
-            if (precedes(found, some.earliest->open) || precedes(some.latest->open, letter))
+            if (precedes(found, some.earliest->open) || !precedes(letter, some.latest->open))
                 return false;
-            if (precedes(some.earliest->open, letter)) return true;
+            if (!precedes(letter, some.earliest->open)) return true;
             found = some.earliest->open;
             return false;
         });
@@ -127,6 +127,20 @@ public:
             return false;
         });
         return found;
+    }
+
+    /// Calls f(bracket, bracket) for stretches that hold all letters that a range decides.
+    template <class F>
+    void for_decided(const mark_range& range, F f) const {
+        constexpr int most_steps = 16; // the rest is one stretch
+        sequence_place from = range.open;
+        for (int step = 0; step != most_steps && precedes(from, range.close); ++step) {
+            const mark_range* const top = decider(from);
+            const sequence_place to = top == &range ? next_bracket(from, top) : top->close;
+            if (top == &range) f(from, to);
+            from = to;
+        }
+        if (precedes(from, range.close)) f(from, range.close);
     }
 
     /// The places between two others. No place stands for an end of the text.

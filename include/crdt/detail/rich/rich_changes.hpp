@@ -30,9 +30,9 @@ public:
         ids_.erase(std::ranges::unique(ids_).begin(), ids_.end());
         rich_view::with(text, [&](const rich_view& before) {
             for (const auto& each : changes | std::views::reverse) note_letters(before, each);
-            for (const dot& id : ids_)
-                if (const mark_range* const range = before.index().range(id))
-                    old_ranges_.push_back({held(range->open), held(range->close)});
+            for_decided(before, [&](const sequence_place& from, const sequence_place& to) {
+                old_stretches_.push_back({held(from), held(to)});
+            });
         });
         for (const replacement& each : replacements_ | std::views::reverse)
             splices_.push_back({each.from.*unit, each.to.*unit - each.from.*unit, each.letters});
@@ -44,7 +44,7 @@ public:
     /// From the end of the text to its start.
     std::span<const splice> splices() const { return splices_; }
 
-    /// The spans of the changed text that hold the new letters, and those of each range that has
+    /// The spans of the changed text that hold the new letters, and those whose deciding range has
     /// come or gone. They ascend.
     std::vector<text_span> spans(const rich_store& changed) const {
         std::vector<text_span> all;
@@ -68,8 +68,8 @@ private:
         rich_size from, to; ///< in the old text
         std::string letters;
     };
-    struct old_range {
-        free_place open, close;
+    struct old_stretch {
+        free_place from, to;
     };
 
     static free_place held(const sequence_place& place) {
@@ -98,6 +98,13 @@ private:
         replacements_.back().letters += letters;
     }
 
+    /// Calls f(bracket, bracket) for what the ranges that come or go decide in a text.
+    template <class F>
+    void for_decided(const rich_view& text, F f) const {
+        for (const dot& id : ids_)
+            if (const mark_range* const range = text.index().range(id))
+                text.index().ranges(range->style->name)->for_decided(*range, f);
+    }
     std::vector<stretch> stretches(const rich_view& text) const {
         std::vector<stretch> all;
         std::size_t inserted = 0, erased = 0;
@@ -108,22 +115,19 @@ private:
             inserted += n;
             erased += each.to.letters - each.from.letters;
         }
-        const auto add_range = [&](const sequence_place& open, const sequence_place& close) {
+        const auto add_between = [&](const sequence_place& open, const sequence_place& close) {
             all.emplace_back(text.letters_before(open, compare_places),
                              text.letters_before(close, compare_places));
         };
-        for (const old_range& range : old_ranges_)
-            add_range(range.open.place(), range.close.place());
-        for (const dot& id : ids_)
-            if (const mark_range* const range = text.index().range(id))
-                add_range(range->open, range->close);
+        for (const old_stretch& old : old_stretches_) add_between(old.from.place(), old.to.place());
+        for_decided(text, add_between);
         return all;
     }
 
     std::vector<replacement> replacements_; ///< from the start of the text to its end
     std::vector<splice> splices_; ///< they point into replacements_, which a move leaves in place
     std::vector<dot> ids_;        ///< of the ranges with a bracket that comes or goes
-    std::vector<old_range> old_ranges_;
+    std::vector<old_stretch> old_stretches_;
 };
 
 /// See changes_of for a text.

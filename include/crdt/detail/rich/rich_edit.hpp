@@ -54,7 +54,6 @@ public:
                                 [&](const auto&, const range_tree& ranges) {
                                     dead_.merge(dead_ranges(text_, ranges, letters).all());
                                 });
-        erases_all_ = letters.to - letters.from == text_.size().letters;
     }
     /// Gives letters a value under a name, or none. R8: an unmark needs a mark beneath it, and
     /// stays if that does.
@@ -101,7 +100,7 @@ private:
         put({first_place(bunch.get()), {rich_items::bracket_bytes, {&only, 1}}, 1});
     }
 
-    /// R9: a clock keeps the greatest turn, unless a range does or no letter is left.
+    /// R9: a clock keeps the greatest turn, unless a range does.
     void remove_dead() {
         const range_index& index = text_.index();
         std::size_t with_greatest = 0;
@@ -111,10 +110,10 @@ private:
                 if (turn == index.greatest_turn()) ++with_greatest;
             });
         const bool loses_turn = with_greatest != 0 && with_greatest == index.greatest_turn_count();
-        const bool needs_no_clock = turn_ != 0 || erases_all_;
-        if (loses_turn || needs_no_clock)
+        const bool writes = turn_ != 0;
+        if (loses_turn || writes)
             for (const dot& clock : index.clocks()) claim(clock);
-        if (loses_turn && !needs_no_clock)
+        if (loses_turn && !writes)
             put(hanging_on({}, after, mint(1)),
                 {std::make_shared<const mark_style>(), index.greatest_turn()});
     }
@@ -142,18 +141,23 @@ private:
     bool has_last_turn() const {
         return text_.index().greatest_turn() == (std::numeric_limits<std::uint64_t>::max)();
     }
-    /// Only a faulty peer uses up the turns. All brackets then go, and the ranges are written anew
-    /// in their order, with turns from 1.
+    /// Only a faulty peer uses up the turns. All brackets then go, and the ranges that decide a
+    /// letter are written anew in their order, with turns from 1.
     void rewrite_all() {
         text_.for_runs(0, text_.size().count, [&](const rich_run& run) {
             for_brackets(run, [&](const sequence_place& at, const bracket&) { claim(dot_of(at)); });
         });
-        std::vector<const mark_range*> all;
+        std::set<const mark_range*> deciders;
         text_.index().for_names({}, {}, [&](const auto&, const range_tree& ranges) {
-            ranges.for_each({}, {}, [&](const mark_range& range) {
-                if (!dead_.contains(&range)) all.push_back(&range);
-            });
+            for (sequence_place end = ranges.first_to_open().open; end;) {
+                const sequence_place letter = text_.letter_behind(end);
+                if (!letter) break;
+                const mark_range* const decider = ranges.decider(letter);
+                if (decider != nullptr && !dead_.contains(decider)) deciders.insert(decider);
+                end = ranges.next_bracket(letter, decider);
+            }
         });
+        std::vector<const mark_range*> all(deciders.begin(), deciders.end());
         std::ranges::sort(all, {}, [](const mark_range* r) { return std::pair(r->turn, r->id); });
         std::uint64_t turn = 0;
         for (const mark_range* range : all) {
@@ -166,8 +170,7 @@ private:
     bunch_path beside(const sequence_place& old) {
         const bunch_node* const bunch = first_bunch(old);
         if (const auto side = side_of(bunch)) return hanging_on(base_of(bunch), *side, mint(1));
-        const std::size_t at = text_.letters_before(old, compare_near);
-        return hanging_on(text_.letter_at(at).place, before, mint(1));
+        return hanging_on(text_.letter_behind(old), before, mint(1));
     }
 
     const rich_view& text_;
@@ -177,7 +180,6 @@ private:
     std::vector<causal_context::interval> claimed_;
     std::set<const mark_range*> dead_;
     std::uint64_t turn_ = 0; ///< of the ranges that the edit writes; 0 if there is none
-    bool erases_all_ = false;
 };
 
 } // namespace joinery::crdt::detail

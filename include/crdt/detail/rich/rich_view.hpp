@@ -88,6 +88,13 @@ public:
     element letter_at(std::size_t offset) const {
         return offset < size().letters ? element_at(elements_for(offset + 1) - 1) : element{};
     }
+    /// The nearest letters on each side of a bracket.
+    sequence_place letter_before(const sequence_place& bracket) const {
+        return letter_at(letters_before(bracket, compare_near) - 1).place;
+    }
+    sequence_place letter_behind(const sequence_place& bracket) const {
+        return letter_at(letters_before(bracket, compare_near)).place;
+    }
     /// Precondition: there is at least one.
     selection select(std::size_t from, std::size_t to) const {
         const std::size_t start = elements_for(from), end = elements_for(to);
