@@ -160,8 +160,8 @@ fuzz::bytes arbitrary_elements(fuzz::source& in, const rich_text& text) {
     return wire::encode_nested(detail::causal_access::make<rich_text>(elements, seen));
 }
 
-/// Whether a faulty peer has put a letter where only brackets belong. A new range may then miss that
-/// letter, or take it in.
+/// Whether a faulty peer has put a letter where only brackets belong. A new range may then miss
+/// that letter, or take it in.
 bool has_misplaced_letter(const rich_text& text) {
     bool is_found = false;
     text.content().for_runs([&](const auto& first, const auto& items, std::size_t n) {

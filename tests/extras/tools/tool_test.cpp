@@ -7,6 +7,7 @@
 #include <crdt/or_set.hpp>
 #include <crdt/ordered_tree.hpp>
 #include <crdt/quantiles.hpp>
+#include <crdt/rich_text.hpp>
 #include <crdt/struct.hpp>
 #include <crdt/text.hpp>
 #include <crdt/top.hpp>
@@ -50,7 +51,8 @@ struct cart {
 // Each further state type of the tool costs seconds of compile time.
 using directory = joinery::gossip::presence<std::string, int>;
 struct board {
-    BOOST_HANA_DEFINE_STRUCT(board, (crdt::list<std::string>, lines), (directory, services));
+    BOOST_HANA_DEFINE_STRUCT(board, (crdt::list<std::string>, lines), (directory, services),
+                             (crdt::rich_text, page));
     bool operator==(const board&) const = default;
 };
 
@@ -380,7 +382,8 @@ TEST_CASE("presence is explained by key and owner, and left out of an import") {
     in.write("json", in.call<board>({"export", in / "a"}));
     in.call<board>({"import", in / "b", in / "json"});
     CHECK((in.status == 0 && has(in.errors, "services is left empty")));
-    CHECK(in.call<board>({"export", in / "b"}) == "{\"lines\":[\"a\"],\"services\":[]}\n");
+    CHECK(in.call<board>({"export", in / "b"}) ==
+          "{\"lines\":[\"a\"],\"services\":[],\"page\":[]}\n");
     in.write("json", "{\"lines\":" + std::string(200'000, '[') + std::string(200'000, ']') + "}");
     in.call<board>({"import", in / "b", in / "json"});
     CHECK(has(in.errors, "is not JSON as"));
@@ -466,6 +469,46 @@ TEST_CASE("an ordered tree is named, and each of its dots is explained") {
           "b: below \"a\", position 805dfc69158104, turn 2, by anna, dot :4;");
     CHECK(detail::in_terms(tree) == R"([["a",null],["b","a"]])");
     CHECK(detail::type_of_frame(wire::type_id<outline>(), 0, "") == "ordered_tree<string>");
+}
+
+TEST_CASE("a rich text is named, and each of its letters and brackets is explained") {
+    const auto edit = [](crdt::rich_text& x, crdt::replica_id id) {
+        x.insert(id, 0, "éa");
+        x.mark(id, 0, 2, "link", "x", crdt::mark_end::stays);
+        x.unmark(id, 0, 1, "link");
+    };
+    CHECK(explained<crdt::rich_text>(edit) ==
+          ": \"é\", by anna, dot :1;"
+          ": \"a\", by anna, dot :2;"
+          ": mark \"link\" = \"x\", stays, turn 1, by anna, dot :3;"
+          ": the end of a range, by anna, dot :4;"
+          ": unmark \"link\", stays, turn 2, by anna, dot :5;"
+          ": the end of a range, by anna, dot :6;");
+    const auto toggle = [](crdt::rich_text& x, crdt::replica_id id) {
+        x.insert(id, 0, "a");
+        x.mark(id, 0, 1, "bold");
+        x.unmark(id, 0, 1, "bold");
+    };
+    CHECK(has(explained<crdt::rich_text>(toggle), ": a clock, turn 1, by anna, dot :4;"));
+    CHECK(detail::type_of_frame(wire::type_id<crdt::rich_text>(), 0, "") == "rich_text");
+}
+
+TEST_CASE("a rich text is shown, exported and imported with its marks") {
+    board state;
+    state.page.insert({1}, 0, "a fox");
+    state.page.mark({1}, 2, 3, "link", "x", crdt::mark_end::stays);
+    const std::string spans =
+        R"([{"text":"a ","marks":{}},{"text":"fox","marks":{"link":"x"},"stays":["link"]}])";
+    folder in;
+    in.write("a", text_of(wire::encode(state)));
+    const std::string shown = in.call<board>({"show", in / "a"});
+    for (const char* part : {"page", "\"fox\"", "\"link\""}) CHECK(has(shown, part));
+
+    const std::string json = in.call<board>({"export", in / "a"});
+    CHECK(has(json, spans));
+    in.write("json", json);
+    in.call<board>({"import", in / "b", in / "json"});
+    CHECK(in.call<board>({"export", in / "b"}) == json);
 }
 
 TEST_CASE("every type of stream/ is shown in its own terms") {
