@@ -165,7 +165,7 @@ fuzz::bytes arbitrary_elements(fuzz::source& in, const rich_text& text) {
 bool has_misplaced_letter(const rich_text& text) {
     bool is_found = false;
     text.content().for_runs([&](const auto& first, const auto& items, std::size_t n) {
-        if (items.slots.size() == n) return;
+        if (detail::rich_items::measure(items, n).letters == 0) return;
         for (const detail::bunch_node* bunch = first.in; bunch != nullptr; bunch = bunch->above) {
             const std::int64_t rank = bunch->step.rank;
             if (rank >= detail::before_rank || (rank <= detail::after_rank && !is_restored(bunch)))
