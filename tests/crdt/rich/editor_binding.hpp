@@ -84,7 +84,25 @@ std::vector<crdt::text_span> spans_of(const page& all, std::size_t at, std::size
     return spans;
 }
 
-/// Reads a random part of the text in a random unit.
+/// What marks() must return, in code points.
+inline std::vector<crdt::text_mark> marks_in(const page& all) {
+    std::vector<crdt::text_mark> marks;
+    for (std::size_t at = 0; at < all.size(); ++at)
+        for (const auto& [name, value] : marks_of(all[at].marks)) {
+            const std::size_t number = number_of_name(name);
+            const auto is_same = [&](std::size_t i) {
+                return i < all.size() && all[i].marks[number] == all[at].marks[number];
+            };
+            if (at != 0 && is_same(at - 1)) continue;
+            const bool grows = names[number].grows(all[at].marks[number]);
+            marks.push_back(
+                {at, 1, name, value, grows ? crdt::mark_end::grows : crdt::mark_end::stays});
+            while (is_same(at + marks.back().size)) ++marks.back().size;
+        }
+    return marks;
+}
+
+/// Reads a random part of the text in a random unit, and sometimes all marks.
 inline void check_part(const rich_text_content& text, const page& all, rng& random) {
     const std::size_t at = index_below(all.size() + 1, random);
     const std::size_t n = index_below(std::min<std::size_t>(all.size() - at, 40) + 1, random);
@@ -95,6 +113,13 @@ inline void check_part(const rich_text_content& text, const page& all, rng& rand
         expect(text.size<Unit>() == length_in<Unit>(all, 0, all.size()).value, "a size is wrong");
         expect(text.offset(offset) == at && text.offset<Unit>(at) == offset.value,
                "an offset is wrong");
+        if (random.below(8) != 0) return;
+        std::vector<crdt::text_mark> marks = marks_in(all);
+        for (crdt::text_mark& each : marks) {
+            each.size = length_in<Unit>(all, each.offset, each.size).value;
+            each.offset = length_in<Unit>(all, 0, each.offset).value;
+        }
+        expect(text.marks<Unit>() == marks, "the list of marks is wrong");
     });
 }
 

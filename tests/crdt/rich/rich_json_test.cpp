@@ -76,6 +76,27 @@ TEST_CASE("marks from JSON grow or stay as those that it was written from") {
     CHECK(marked_up(text) == "[bold:A ][bold link=x.org:\"f-ox\"][bold:!]\n");
 }
 
+TEST_CASE("JSON marks equal paragraphs and objects one by one, and a link as a whole") {
+    auto text =
+        crdt::from_json<rich_text>(R"([{"text":"\n\n","marks":{"block":"item"},"stays":["block"]},)"
+                                   R"({"text":"a\n\n","marks":{"link":"x"},"stays":["link"]}])");
+    text.insert(anna, 4, "-");
+    text.insert(anna, 1, "+");
+    CHECK(marked_up(text) == "[block=item:\n]+[block=item:\n][link=x:a\n-\n]");
+}
+
+TEST_CASE("the JSON of a plain text gives a rich text without marks") {
+    CHECK(marked_up(crdt::from_json<rich_text>(R"("a fox")")) == "a fox");
+}
+
+TEST_CASE("a program's type with a member spans() is printed by its value") {
+    struct bridge {
+        int spans() const { return 3; }
+        int value() const { return 7; }
+    };
+    CHECK(crdt::printed(bridge{}) == "7");
+}
+
 TEST_CASE("JSON may leave out marks, cut a span in two, and have empty spans") {
     const auto text = crdt::from_json<rich_text>(
         R"([{"text":"é"},{"text":"","marks":{"link":"x"}},)"
@@ -97,10 +118,10 @@ TEST_CASE("the JSON of any rich text gives a text with the same JSON") {
 
 TEST_CASE("JSON that shows no rich text is refused") {
     for (const string json :
-         {"{}", "7", "[7]", R"([["a"]])", R"([{"text":[]}])", R"([{"text":"a","marks":["bold"]}])",
-          R"([{"text":"a","marks":{"bold":true}}])", R"([{"text":"a","marks":{"":"x"}}])",
-          R"([{"text":"a","mark":{"bold":""}}])", R"([{"text":"\udc00"}])",
-          R"([{"text":"a","marks":{"link":"x"},"stays":"link"}])",
+         {"{}", "true", "[7]", R"([["a"]])", R"([{"text":[]}])",
+          R"([{"text":"a","marks":["bold"]}])", R"([{"text":"a","marks":{"bold":true}}])",
+          R"([{"text":"a","marks":{"":"x"}}])", R"([{"text":"a","mark":{"bold":""}}])",
+          R"([{"text":"\udc00"}])", R"([{"text":"a","marks":{"link":"x"},"stays":"link"}])",
           R"([{"text":"a","marks":{"link":"x"},"stays":["lnk"]}])"}) {
         CAPTURE(json);
         CHECK_THROWS_AS(crdt::from_json<rich_text>(json), wire::decode_error);

@@ -149,9 +149,8 @@ TEST_CASE("a stored document refuses a mark beyond max_entry, and syncs long one
     CHECK_THROWS_AS(doc.update(link(0, 300'000)), gossip::value_too_large);
     CHECK(marked_up(doc.state().title) == "a fox");
 
-    // The brackets of these share one entry.
-    doc.update(link(0, 100'000));
-    doc.update(link(2, 100'000));
+    // Together, these exceed one entry.
+    for (std::size_t at = 0; at != 5; ++at) doc.update(link(at, 100'000));
     doc.update(on_title(typing(5, " jumped")));
     CHECK((uploaded(doc) == doc.state()));
 }

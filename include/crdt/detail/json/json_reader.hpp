@@ -59,7 +59,7 @@ public:
             fill_ordered_tree<L>(from, change);
         else if constexpr (requires { typename L::parent_type; })
             fill_tree<L>(from, change);
-        else if constexpr (requires(const L& x) { x.spans(); })
+        else if constexpr (requires(const L& x) { shown_spans(x); })
             fill_rich_text<L>(from, change);
         else if constexpr (requires(const L& x) { x.anchor(0); })
             fill_sequence<L>(from, change);
@@ -249,13 +249,14 @@ private:
     template <class L, class Change>
     void fill_rich_text(const json& from, Change change) const {
         using span = typename decltype(shown_spans(std::declval<const L&>()))::value_type;
-        const auto spans = get<std::vector<span>>(from);
-        for (const span& each : spans)
+        const auto spans = from.IsString() ? std::vector<span>{{std::string(text_of(from)), {}, {}}}
+                                           : get<std::vector<span>>(from);
+        for (const span& each : spans) {
+            if (each.marks.contains("")) throw json_refusal("a span has a mark without a name");
             for (const std::string& name : each.stays)
                 if (!each.marks.contains(name))
                     throw json_refusal("a span has a name in \"stays\" that is none of its marks");
-        for (const span& each : spans)
-            if (each.marks.contains("")) throw json_refusal("a span has a mark without a name");
+        }
         for_edits_to_write(spans, [&](auto edit) { change(0, edit); });
     }
     /// Calls entry(key, its JSON) for the entries of a map, in the order of the text.

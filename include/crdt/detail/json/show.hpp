@@ -123,7 +123,7 @@ template <class Sink, class T>
 void show_native(Sink& to, const T& x) {
     if constexpr (requires { x.registers(); })
         show_events(to, x);
-    else if constexpr (requires { x.spans(); })
+    else if constexpr (requires { shown_spans(x); })
         show_spans(to, shown_spans(x));
     else if constexpr (requires { x.elements(); })
         show_items(to, shape::set, x.elements());

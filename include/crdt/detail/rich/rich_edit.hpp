@@ -83,6 +83,10 @@ public:
     }
 
 private:
+    /// A block of dots is one entry, whose bytes a sync limits. So a range with a longer name and
+    /// value uses up the rest of its block.
+    static constexpr std::size_t long_style = 4096;
+
     dot mint(std::size_t n) {
         if (next_.counter > max_count || n - 1 > max_count - next_.counter)
             throw counter_exhausted();
@@ -122,9 +126,11 @@ private:
     void write(const selection& letters, mark_style style) {
         const bool opens_after = !style.grows && !style.value;
         const bool closes_after = !style.grows && style.value;
+        const bool is_long = style.bytes() > long_style;
         put(bunch_between(letters.previous, letters.first, opens_after),
             {std::make_shared<const mark_style>(std::move(style)), turn_});
         put(bunch_between(letters.last, letters.next, closes_after), {});
+        if (is_long) mint(sequence_block::size - sequence_dots::offset_of(next_));
     }
     /// A bracket after a letter also lies behind its restored copies. One of those may be the right
     /// neighbour, if the erasure of the letter has not arrived.
@@ -149,13 +155,9 @@ private:
         });
         std::set<const mark_range*> deciders;
         text_.index().for_names({}, {}, [&](const auto&, const range_tree& ranges) {
-            for (sequence_place end = ranges.first_to_open().open; end;) {
-                const sequence_place letter = text_.letter_behind(end);
-                if (!letter) break;
-                const mark_range* const decider = ranges.decider(letter);
-                if (decider != nullptr && !dead_.contains(decider)) deciders.insert(decider);
-                end = ranges.next_bracket(letter, decider);
-            }
+            text_.for_deciders(ranges, [&](const stretch&, const mark_range& decider) {
+                if (!dead_.contains(&decider)) deciders.insert(&decider);
+            });
         });
         std::vector<const mark_range*> all(deciders.begin(), deciders.end());
         std::ranges::sort(all, {}, [](const mark_range* r) { return std::pair(r->turn, r->id); });

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "../../text_mark.hpp"
 #include "../../text_span.hpp"
 #include "../sequence/text_reading.hpp"
 #include "rich_view.hpp"
@@ -123,6 +124,25 @@ void add_spans(std::vector<text_span>& spans, const rich_view& text, std::size_t
         spans.back().text += run.items;
         spans.back().size += size;
         offset += size;
+    });
+}
+
+/// Appends the marks of one name.
+template <text_unit Unit>
+void add_marks(std::vector<text_mark>& marks, const rich_view& text, const range_tree& ranges) {
+    const auto converted = [&](std::size_t at) {
+        return text.seek(&rich_size::letters, at).*rich_size_in<Unit>;
+    };
+    const mark_style* last = nullptr;
+    text.for_deciders(ranges, [&](const stretch& letters, const mark_range& decider) {
+        if (!decider.is_mark()) return;
+        const mark_style& style = *decider.style;
+        const std::size_t from = converted(letters.from);
+        if (last == nullptr || marks.back().offset + marks.back().size != from || *last != style)
+            marks.push_back({from, 0, style.name, *style.value,
+                             style.grows ? mark_end::grows : mark_end::stays});
+        marks.back().size = converted(letters.to) - marks.back().offset;
+        last = &style;
     });
 }
 

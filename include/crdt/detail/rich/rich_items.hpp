@@ -223,6 +223,9 @@ private:
     }
 };
 
+/// Whether the marks of a letter may describe a paragraph or an embedded object.
+inline bool is_marked_alone(char32_t letter) { return letter == U'\n' || letter == U'\uFFFC'; }
+
 using rich_run = element_run<rich_items>;
 
 /// Calls letters(element_run<characters>) and end(place, bracket) for the parts of a run, in order.

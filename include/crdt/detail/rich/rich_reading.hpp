@@ -4,8 +4,10 @@
 #include "rich_format.hpp"
 #include "shown_spans.hpp"
 
+#include <algorithm>
 #include <cstddef>
 #include <string>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -48,6 +50,20 @@ public:
     std::vector<text_span> spans(Unit at, Unit n) const {
         const auto [from, count] = in_code_points(at, n);
         return spans_in<Unit>(from, count);
+    }
+
+    /// All marks, by offset and then by name. Equal ones that touch are one.
+    template <text_unit Unit = code_points>
+    std::vector<text_mark> marks() const {
+        std::vector<text_mark> all;
+        rich_view::with(stored(), [&](const rich_view& text) {
+            text.index().for_names({}, {}, [&](const auto&, const range_tree& ranges) {
+                add_marks<Unit>(all, text, ranges);
+            });
+        });
+        std::ranges::sort(all, {},
+                          [](const text_mark& each) { return std::tie(each.offset, each.name); });
+        return all;
     }
 
     /// What an offset in code points is in other units. Throws out_of_range.

@@ -115,6 +115,20 @@ public:
         return all;
     }
 
+    /// Calls f(stretch, range) in order for the letters that the ranges of one name decide.
+    template <class F>
+    void for_deciders(const range_tree& ranges, F f) const {
+        std::size_t from = letters_before(ranges.first_to_open().open, compare_near);
+        while (const sequence_place letter = letter_at(from).place) {
+            const mark_range* const decider = ranges.decider(letter);
+            const sequence_place next = ranges.next_bracket(letter, decider);
+            if (!next) return;
+            const std::size_t to = letters_before(next, compare_near);
+            if (decider != nullptr) f(stretch{from, to}, *decider);
+            from = to;
+        }
+    }
+
     /// Calls f(rich_run) for the elements between two offsets.
     template <class F>
     void for_runs(std::size_t from, std::size_t to, F f) const {

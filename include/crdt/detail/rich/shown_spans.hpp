@@ -2,7 +2,7 @@
 #pragma once
 
 #include "../../../wire/fields.hpp"
-#include "../../mark_end.hpp"
+#include "../../text_mark.hpp"
 #include "rich_format.hpp"
 
 #include <cstddef>
@@ -42,24 +42,34 @@ inline std::vector<shown_span> shown_spans_of(const rich_view& text) {
 }
 
 /// Calls apply(edit) for the edits that give an empty rich text these spans. edit(text, self)
-/// returns its delta. A mark that neighbours share becomes one range.
+/// returns its delta. A mark that neighbours share becomes one range, unless it stays and they are
+/// all line breaks or objects.
 template <class Apply>
 void for_edits_to_write(const std::vector<shown_span>& spans, Apply apply) {
     std::string letters;
     for (const shown_span& each : spans) letters += each.text;
     apply([&](auto& text, replica_id self) { return text.insert(self, 0, letters); });
+    const auto mark = [&](const shown_span& span, const std::string& name, stretch over) {
+        const mark_end end = span.stays.contains(name) ? mark_end::stays : mark_end::grows;
+        apply([&](auto& text, replica_id self) {
+            return text.mark(self, over.from, over.to - over.from, name, span.marks.at(name), end);
+        });
+    };
     std::map<std::string, std::size_t> starts; // of the marks that go on
-    std::size_t end = 0;
+    std::size_t end = 0, last_word_end = 0;    // behind the last letter that is not marked alone
     for (auto span = spans.begin(); span != spans.end(); ++span) {
-        for (const auto& mark : span->marks) starts.try_emplace(mark.first, end);
-        end += characters::count(span->text);
+        for (const auto& each : span->marks) starts.try_emplace(each.first, end);
+        characters::for_each(span->text, [&](char32_t letter) {
+            ++end;
+            if (!is_marked_alone(letter)) last_word_end = end;
+        });
         for (const auto& [name, value] : span->marks) {
             if (span + 1 != spans.end() && span[1].has_mark_of(*span, name)) continue;
             const std::size_t start = starts.extract(name).mapped();
-            const mark_end kind = span->stays.contains(name) ? mark_end::stays : mark_end::grows;
-            apply([&](auto& text, replica_id self) {
-                return text.mark(self, start, end - start, name, value, kind);
-            });
+            if (start < last_word_end || !span->stays.contains(name))
+                mark(*span, name, {start, end});
+            else
+                for (std::size_t at = start; at != end; ++at) mark(*span, name, {at, at + 1});
         }
     }
 }

@@ -45,10 +45,6 @@ private:
     static constexpr std::size_t most_skipped = 16;
 
     static bool is_line_break(const rich_view::element& of) { return of.value.letter == U'\n'; }
-    /// Whether its marks may describe a paragraph or an embedded object.
-    static bool is_marked_alone(const rich_view::element& of) {
-        return is_line_break(of) || of.value.letter == U'\uFFFC';
-    }
     static const std::optional<std::string>& value_of(const mark_range* range) {
         static const std::optional<std::string> none;
         return range != nullptr ? range->style->value : none;
@@ -103,7 +99,8 @@ private:
         const mark_range* const source = begins_line() ? right : left;
         if (source == nullptr || source->style->grows) return source;
         if (value_of(left) != value_of(right)) return nullptr;
-        const bool are_apart = is_marked_alone(left_) && is_marked_alone(right_);
+        const bool are_apart =
+            is_marked_alone(left_.value.letter) && is_marked_alone(right_.value.letter);
         return are_apart && value_of(given) != value_of(source) ? nullptr : source;
     }
 

@@ -16,7 +16,7 @@ namespace joinery::crdt::detail {
 
 /// A rich text, or what stands for one in a map.
 template <class T>
-concept has_spans = requires(const T& x) { x.spans(); };
+concept has_spans = requires(const T& x) { shown_spans(x); };
 template <class T>
 using content_of_text = std::conditional_t<has_spans<T>, rich_text_content, text_content>;
 
