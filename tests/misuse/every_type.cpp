@@ -5,6 +5,7 @@
 #include <crdt/list.hpp>
 #include <crdt/ordered_tree.hpp>
 #include <crdt/quantiles.hpp>
+#include <crdt/rich_text.hpp>
 #include <crdt/text.hpp>
 #include <crdt/top.hpp>
 #include <crdt/unordered_lww_map.hpp>
@@ -44,7 +45,7 @@ struct state {
                              (tags, tickets), (totals, sales), (rows, tasks), (names, titles),
                              (crdt::unordered_lww_map, cache), (sessions, logins),
                              (crdt::tree<int>, folders), (crdt::ordered_tree<int>, board),
-                             (crdt::text, note), (crdt::list<int>, queue),
+                             (crdt::text, note), (crdt::rich_text, page), (crdt::list<int>, queue),
                              (crdt::event_log<int>, events), (crdt::hyperloglog<string>, visitors),
                              (crdt::quantiles, delays), (crdt::top<5>, pages));
     bool operator==(const state&) const = default;

@@ -108,6 +108,7 @@
 #include <crdt/list.hpp>
 #include <crdt/ordered_tree.hpp>
 #include <crdt/print.hpp>
+#include <crdt/rich_text.hpp>
 #include <crdt/text.hpp>
 #include <crdt/undo_history.hpp>
 #include <joinery.hpp>

@@ -88,7 +88,7 @@ inline std::map<crdt::dot, range> read(const crdt::rich_text_content& text) {
 inline bool has_letter_below_bracket(const crdt::rich_text_content& text) {
     bool is_found = false;
     text.for_runs([&](const sequence_place& first, const auto& elements, std::size_t n) {
-        if (elements.slots.size() == n) return;
+        if (elements.brackets.size() == n) return;
         for (const auto* bunch = first.in; bunch != nullptr; bunch = bunch->above)
             is_found |= bunch->step.rank == crdt::detail::after_rank ||
                         bunch->step.rank == crdt::detail::before_rank;

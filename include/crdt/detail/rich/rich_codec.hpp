@@ -45,7 +45,7 @@ public:
                 continue;
             }
             attached_.push_back({rest_count_, *each.side, dot_of(each.run.first),
-                                 each.run.items.slots.front().held});
+                                 each.run.items.brackets.front().held});
         }
     }
 
@@ -181,7 +181,7 @@ private:
         }
         for (std::size_t i = 0; i != all.size(); ++i) {
             if (into.holds(all[i].birth)) return r.fail(wire::errc::bad_value);
-            const rich_items::slot only{0, all[i].held};
+            const rich_items::placed_bracket only{0, all[i].held};
             into.put_run(first_place(bunches[i].get()), {rich_items::bracket_bytes, {&only, 1}}, 1);
         }
     }

@@ -100,7 +100,7 @@ private:
         added_.put_run(run.first, run.items, run.count);
     }
     void put(const bunch_path& bunch, bracket end) {
-        const rich_items::slot only{0, std::move(end)};
+        const rich_items::placed_bracket only{0, std::move(end)};
         put({first_place(bunch.get()), {rich_items::bracket_bytes, {&only, 1}}, 1});
     }
 

@@ -48,32 +48,32 @@ struct rich_size {
 };
 
 /// The letters and brackets of a rich text. In a column, a bracket is two bytes that UTF-8 never
-/// has and that `characters` counts as one element, and a slot beside the bytes.
+/// has and that `characters` counts as one element, and a placed_bracket beside the bytes.
 struct rich_items {
     static constexpr std::string_view bracket_bytes = "\xc0\x80";
 
-    struct slot {
+    struct placed_bracket {
         std::size_t unit = 0; ///< where the bracket's bytes begin in the column
         bracket held;
     };
     struct column {
         std::string text;
-        std::vector<slot> slots; ///< by unit
+        std::vector<placed_bracket> brackets; ///< by unit
 
         std::size_t size() const { return text.size(); }
     };
     struct piece {
         std::string_view text;
-        std::span<const slot> slots = {};
+        std::span<const placed_bracket> brackets = {};
         std::size_t start = 0; ///< the unit of the column where `text` begins
 
         std::size_t size() const { return text.size(); }
-        bool has_brackets() const { return !slots.empty(); }
+        bool has_brackets() const { return !brackets.empty(); }
         /// Calls letters(string_view) and end(bracket) in order.
         template <class Letters, class End>
         void for_parts(Letters letters, End end) const {
             std::size_t from = 0;
-            for (const slot& each : slots) {
+            for (const placed_bracket& each : brackets) {
                 const std::size_t to = each.unit - start;
                 if (from != to) letters(text.substr(from, to - from));
                 end(each.held);
@@ -100,13 +100,13 @@ struct rich_items {
     }
     static std::size_t last_units(const piece& of) { return characters::last_units(of.text); }
     static size_type measure(const piece& of, std::size_t n) {
-        const std::size_t brackets = of.slots.size(), letters = n - brackets;
+        const std::size_t brackets = of.brackets.size(), letters = n - brackets;
         const std::size_t bytes = of.size() - brackets * bracket_bytes.size();
         const std::size_t wide = bytes == letters ? letters : characters::wide(of.text) - brackets;
         return {n, of.size(), letters, wide, bytes};
     }
     static payload first(const piece& of) {
-        if (of.text.front() == bracket_bytes.front()) return {.end = &of.slots.front().held};
+        if (of.text.front() == bracket_bytes.front()) return {.end = &of.brackets.front().held};
         return {.letter = characters::first(of.text)};
     }
     template <class F>
@@ -120,30 +120,33 @@ struct rich_items {
         return {characters::column_of(value.letter), {}};
     }
 
-    static piece view(const column& of) { return {of.text, of.slots}; }
+    static piece view(const column& of) { return {of.text, of.brackets}; }
     static piece part(const piece& of, std::size_t from, std::size_t n) {
         if (!of.has_brackets()) return {of.text.substr(from, n)};
         const std::size_t start = of.start + from;
-        const auto first = first_from(of.slots, start);
-        return {of.text.substr(from, n), {first, first_from(of.slots, start + n)}, start};
+        const auto first = first_from(of.brackets, start);
+        return {of.text.substr(from, n), {first, first_from(of.brackets, start + n)}, start};
     }
     /// If memory runs out, nothing has changed.
     static void insert(column& to, std::size_t at, const piece& added) {
-        if (const std::size_t n = to.slots.size() + added.slots.size(); n > to.slots.capacity())
-            to.slots.reserve((std::max)(n, 2 * to.slots.size()));
+        if (const std::size_t n = to.brackets.size() + added.brackets.size();
+            n > to.brackets.capacity())
+            to.brackets.reserve((std::max)(n, 2 * to.brackets.size()));
         characters::insert(to.text, at, added.text);
-        auto next = to.slots.end();
-        for (; next != to.slots.begin() && next[-1].unit >= at; --next)
+        auto next = to.brackets.end();
+        for (; next != to.brackets.begin() && next[-1].unit >= at; --next)
             next[-1].unit += added.size();
         if (!added.has_brackets()) return;
-        next = to.slots.insert(next, added.slots.begin(), added.slots.end());
-        for (slot& each : std::span(next, added.slots.size())) each.unit += at - added.start;
+        next = to.brackets.insert(next, added.brackets.begin(), added.brackets.end());
+        for (placed_bracket& each : std::span(next, added.brackets.size()))
+            each.unit += at - added.start;
     }
     static void erase(column& from, std::size_t at, std::size_t n) {
         from.text.erase(at, n);
-        if (from.slots.empty()) return;
-        auto next = from.slots.erase(first_from(from.slots, at), first_from(from.slots, at + n));
-        for (; next != from.slots.end(); ++next) next->unit -= n;
+        if (from.brackets.empty()) return;
+        auto next =
+            from.brackets.erase(first_from(from.brackets, at), first_from(from.brackets, at + n));
+        for (; next != from.brackets.end(); ++next) next->unit -= n;
     }
     static column copy(const piece& of) {
         column all;
@@ -151,12 +154,12 @@ struct rich_items {
         return all;
     }
     static void assign(column& to, const piece& all) {
-        if (all.has_brackets() || !to.slots.empty()) return void(to = copy(all));
+        if (all.has_brackets() || !to.brackets.empty()) return void(to = copy(all));
         characters::assign(to.text, all.text);
     }
     static bool equal(const piece& a, const piece& b) {
-        return a.text == b.text &&
-               std::ranges::equal(a.slots, b.slots, {}, &slot::held, &slot::held);
+        return a.text == b.text && std::ranges::equal(a.brackets, b.brackets, {},
+                                                      &placed_bracket::held, &placed_bracket::held);
     }
 
     static std::strong_ordering compare(payload a, payload b) {
@@ -172,7 +175,7 @@ struct rich_items {
     }
     static std::size_t bytes(const piece& of) {
         std::size_t sum = of.size();
-        for (const slot& each : of.slots) sum += each.held.bytes();
+        for (const placed_bracket& each : of.brackets) sum += each.held.bytes();
         return sum;
     }
 
@@ -200,13 +203,13 @@ struct rich_items {
         r.take_memory(rest.size(), letters == n ? 3 : 6);
         if (!r.ok() || letters == n || !r.take_items(n - letters, bracket_memory)) return {rest};
         bracket_reader brackets;
-        while (kept.slots.size() != n - letters && r.ok()) {
+        while (kept.brackets.size() != n - letters && r.ok()) {
             const std::uint64_t skipped = r.varint();
             if (skipped > rest.size()) return r.fail(wire::errc::bad_value), piece{};
             kept.text += rest.substr(0, wire::as_size(skipped));
             rest.remove_prefix(wire::as_size(skipped));
             if (!rest.empty() && !characters::begins(rest.front())) r.fail(wire::errc::bad_value);
-            kept.slots.push_back({kept.size(), brackets.read(r)});
+            kept.brackets.push_back({kept.size(), brackets.read(r)});
             kept.text += bracket_bytes;
         }
         kept.text += rest;
@@ -218,8 +221,8 @@ private:
     static std::uint32_t code_of(payload value) {
         return value.end != nullptr ? 0x110000U : std::uint32_t{value.letter};
     }
-    static auto first_from(auto& slots, std::size_t unit) -> decltype(slots.begin()) {
-        return std::ranges::lower_bound(slots, unit, {}, &slot::unit);
+    static auto first_from(auto& brackets, std::size_t unit) -> decltype(brackets.begin()) {
+        return std::ranges::lower_bound(brackets, unit, {}, &placed_bracket::unit);
     }
 };
 

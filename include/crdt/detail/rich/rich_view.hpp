@@ -62,7 +62,7 @@ public:
             std::size_t step = at - done.*in;
             while (step < rest.size() && !characters::begins(rest.text[step])) ++step;
             const rich_items::piece some = rich_items::part(rest, 0, step);
-            done += rich_items::measure(some, is_ascii ? step - some.slots.size()
+            done += rich_items::measure(some, is_ascii ? step - some.brackets.size()
                                                        : characters::count(some.text));
             rest = rich_items::part(rest, step, rest.size() - step);
         }
