@@ -120,14 +120,13 @@ inline bool kills(const edit& change, const range& old, const snapshot& before) 
 
 /// In any state, an erase, a mark or an unmark removes what it makes useless, and nothing else.
 inline void check_removals(const edit& change, const snapshot& before, const snapshot& after) {
-    if (after.size() == 0) return expect(after.ranges().empty(), "an emptied text holds a bracket");
     for (const auto& [id, old] : before.ranges()) {
         if (old.is_clock()) continue;
         const auto kept = after.ranges().find(id);
         const bool is_kept = kept != after.ranges().end();
         if (!old.is_whole()) {
             expect(is_kept, "an edit removes a bracket that waits for the other");
-        } else if (kills(change, old, before)) {
+        } else if (after.size() == 0 || kills(change, old, before)) {
             expect(!is_kept, "an edit keeps a range that it has killed");
         } else if (!old.value && before.hides(old)) {
             expect(!is_kept || after.hides(kept->second), "an unmark stays, but hides nothing");

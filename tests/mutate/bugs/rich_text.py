@@ -31,15 +31,15 @@ BUGS: dict[str, list[Edit]] = {
     "r7_waiting_ranges_go": before(
         DEAD,
         "for (const mark_range* range : losers)",
-        "ranges_.for_each({}, {}, [&](const mark_range& any) { losers.insert(&any); });",
+        "ranges_.for_each({}, {}, [&](const mark_range& any) { losers.push_back(&any); });",
     ),
     "r8_every_unmark_written": instead(EDIT, "!style.value && beneath == nullptr", "false"),
     "r8_useless_unmarks_stay": unless(DEAD, "dead_.insert(unmark);"),
     "r8_waiting_unmarks_go": instead(
         DEAD, "is_unmark && live_mark(letter, letter) != nullptr", "is_unmark"
     ),
-    "r9_no_clock": instead(EDIT, "loses_turn && !writes", "false"),
-    "r9_clocks_pile_up": instead(EDIT, "loses_turn || writes", "writes"),
+    "r9_no_clock": instead(EDIT, "loses_turn && !needs_no_clock", "false"),
+    "r9_clocks_pile_up": instead(EDIT, "loses_turn || needs_no_clock", "needs_no_clock"),
     "r11_new_letters_unreported": unless(CHANGES, "all.emplace_back(from, from + n);"),
     "r11_new_ranges_unreported": unless(CHANGES, "for_decided(text, add_between);"),
     "r11_old_ranges_unreported": unless(CHANGES, "add_between(old.from.place(), old.to.place());"),

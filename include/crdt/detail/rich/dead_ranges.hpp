@@ -3,10 +3,13 @@
 
 #include "rich_view.hpp"
 
+#include <algorithm>
 #include <cstddef>
 #include <set>
 #include <utility>
 #include <vector>
+
+#include <boost/container/small_vector.hpp>
 
 namespace joinery::crdt::detail {
 
@@ -19,7 +22,7 @@ class dead_ranges {
 public:
     dead_ranges(const rich_view& text, const range_tree& ranges, const selection& edited)
         : text_(text), ranges_(ranges), edited_(edited) {
-        if (edited.is_plain) return;
+        if (edited.is_plain()) return;
         find_dead();
         for (const mark_range* unmark : hiding_) {
             const auto hides = [&](const sequence_place& letter, const mark_range* decider) {
@@ -36,11 +39,13 @@ public:
 
 private:
     void find_dead() {
-        std::set<const mark_range*> losers;
+        boost::container::small_vector<const mark_range*, 8> losers;
+        const mark_range *first = nullptr, *decider = nullptr;
         for (sequence_place letter = edited_.first; letter;) {
-            const mark_range* const decider = ranges_.decider(letter);
+            decider = ranges_.decider(letter);
+            if (is_same(letter, edited_.first)) first = decider;
             const bool is_unmark = decider != nullptr && !decider->is_mark();
-            if (decider != nullptr) losers.insert(decider);
+            if (decider != nullptr) losers.push_back(decider);
             if (is_unmark && live_mark(letter, letter) != nullptr) hiding_.insert(decider);
             // What lies beneath an unmark matters only until it is known to hide a mark.
             letter =
@@ -48,8 +53,14 @@ private:
         }
         ranges_.for_each({edited_.previous, edited_.last}, {edited_.first, edited_.next},
                          [&](const mark_range& within) { dead_.insert(&within); });
-        for (const mark_range* range : losers)
-            if (!dead_.contains(range)) judge(*range);
+        std::ranges::sort(losers);
+        losers.erase(std::ranges::unique(losers).begin(), losers.end());
+        for (const mark_range* range : losers) {
+            // The decider of a letter also decides a neighbour, unless a bracket lies between.
+            const bool goes_on = (range == first && edited_.touches_previous) ||
+                                 (range == decider && edited_.touches_next);
+            if (!goes_on && !dead_.contains(range)) judge(*range);
+        }
     }
     /// Notes a range that decides no other letter, and the unmarks that have hidden it.
     void judge(const mark_range& range) {

@@ -35,7 +35,7 @@ public:
             const dot id = range_id(place, end);
             copies& same = by_id_[id];
             (end.opens() ? same.opening : same.closing).emplace(place, payload_of(end));
-            if (end.opens()) ++turns_[end.turn];
+            if (end.opens()) ++turns_.try_emplace(turns_.end(), end.turn)->second;
             if (is_clock(end)) clocks_.insert(dot_of(place));
             pair_up(id, same);
         });

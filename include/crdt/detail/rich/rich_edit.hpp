@@ -15,7 +15,21 @@
 #include <utility>
 #include <vector>
 
+#include <boost/container/small_vector.hpp>
+
 namespace joinery::crdt::detail {
+
+/// Puts a run whose bunch is one of this body, or a new one on such. It needs no search if the run
+/// belongs behind so many elements.
+inline void put_near(sequence_body<rich_items>& body, std::size_t elements, const rich_run& run) {
+    const auto gap = body.gap_behind(elements);
+    const sequence_place left = body.in_order().before(gap), right = body.in_order().after(gap);
+    if ((!left || precedes(left, run.first)) &&
+        (!right || precedes(run.place(run.count - 1), right)))
+        body.put_at(gap, run.first, run.items, run.count);
+    else
+        body.put(run.first, run.items, run.count);
+}
 
 /// Puts together the delta of one edit of a rich text. The text does not change, so an edit that
 /// fails has done nothing.
@@ -50,6 +64,11 @@ public:
             const auto [first, last] = run.counters();
             claimed_.push_back({run.first.owner(), first, last});
         });
+        erases_all_ = letters.to - letters.from == text_.size().letters;
+        if (erases_all_) // also the empty ranges that races have left
+            return text_.index().for_names({}, {}, [&](const auto&, const range_tree& ranges) {
+                ranges.for_each({}, {}, [&](const mark_range& each) { dead_.insert(&each); });
+            });
         text_.index().for_names(letters.first, letters.last,
                                 [&](const auto&, const range_tree& ranges) {
                                     dead_.merge(dead_ranges(text_, ranges, letters).all());
@@ -97,14 +116,14 @@ private:
     void claim(const dot& gone) { claimed_.push_back({gone.replica, gone.counter, gone.counter}); }
     void put(const rich_run& run) {
         if (run.first.in->depth > max_path) throw no_place_left();
-        added_.put_run(run.first, run.items, run.count);
+        put_near(added_.grown(), added_.dot_count(), run);
     }
     void put(const bunch_path& bunch, bracket end) {
         const rich_items::placed_bracket only{0, std::move(end)};
         put({first_place(bunch.get()), {rich_items::bracket_bytes, {&only, 1}}, 1});
     }
 
-    /// R9: a clock keeps the greatest turn, unless a range does.
+    /// R9: a clock keeps the greatest turn, unless a range does or no letter is left.
     void remove_dead() {
         const range_index& index = text_.index();
         std::size_t with_greatest = 0;
@@ -114,10 +133,10 @@ private:
                 if (turn == index.greatest_turn()) ++with_greatest;
             });
         const bool loses_turn = with_greatest != 0 && with_greatest == index.greatest_turn_count();
-        const bool writes = turn_ != 0;
-        if (loses_turn || writes)
+        const bool needs_no_clock = turn_ != 0 || erases_all_;
+        if (loses_turn || needs_no_clock)
             for (const dot& clock : index.clocks()) claim(clock);
-        if (loses_turn && !writes)
+        if (loses_turn && !needs_no_clock)
             put(hanging_on({}, after, mint(1)),
                 {std::make_shared<const mark_style>(), index.greatest_turn()});
     }
@@ -179,9 +198,10 @@ private:
     rich_store& added_;
     dot next_;
     bunch_path letters_; ///< the bunch of the inserted ones
-    std::vector<causal_context::interval> claimed_;
+    boost::container::small_vector<causal_context::interval, 8> claimed_;
     std::set<const mark_range*> dead_;
     std::uint64_t turn_ = 0; ///< of the ranges that the edit writes; 0 if there is none
+    bool erases_all_ = false;
 };
 
 } // namespace joinery::crdt::detail

@@ -9,6 +9,7 @@
 #include <compare>
 #include <cstddef>
 #include <cstdint>
+#include <ranges>
 #include <span>
 #include <string>
 #include <string_view>
@@ -105,10 +106,13 @@ struct rich_items {
         const std::size_t wide = bytes == letters ? letters : characters::wide(of.text) - brackets;
         return {n, of.size(), letters, wide, bytes};
     }
-    static payload first(const piece& of) {
-        if (of.text.front() == bracket_bytes.front()) return {.end = &of.brackets.front().held};
-        return {.letter = characters::first(of.text)};
+    /// The element that begins at a unit.
+    static payload element_at(const piece& of, std::size_t unit) {
+        if (of.text[unit] != bracket_bytes.front())
+            return {characters::first(of.text.substr(unit))};
+        return {.end = &first_from(of.brackets, of.start + unit)->held};
     }
+    static payload first(const piece& of) { return element_at(of, 0); }
     template <class F>
     static void for_each(const piece& of, F f) {
         const auto letter = [&](char32_t each) { f(payload{.letter = each}); };
@@ -124,8 +128,10 @@ struct rich_items {
     static piece part(const piece& of, std::size_t from, std::size_t n) {
         if (!of.has_brackets()) return {of.text.substr(from, n)};
         const std::size_t start = of.start + from;
-        const auto first = first_from(of.brackets, start);
-        return {of.text.substr(from, n), {first, first_from(of.brackets, start + n)}, start};
+        const auto first = from == 0 ? of.brackets.begin() : first_from(of.brackets, start);
+        const auto last =
+            from + n == of.size() ? of.brackets.end() : first_from(of.brackets, start + n);
+        return {of.text.substr(from, n), {first, last}, start};
     }
     /// If memory runs out, nothing has changed.
     static void insert(column& to, std::size_t at, const piece& added) {
@@ -221,8 +227,9 @@ private:
     static std::uint32_t code_of(payload value) {
         return value.end != nullptr ? 0x110000U : std::uint32_t{value.letter};
     }
-    static auto first_from(auto& brackets, std::size_t unit) -> decltype(brackets.begin()) {
-        return std::ranges::lower_bound(brackets, unit, {}, &placed_bracket::unit);
+    template <class Brackets>
+    static std::ranges::iterator_t<Brackets> first_from(Brackets& all, std::size_t unit) {
+        return std::ranges::lower_bound(all, unit, {}, &placed_bracket::unit);
     }
 };
 

@@ -6,7 +6,6 @@
 #include "range_index.hpp"
 
 #include <cstddef>
-#include <utility>
 #include <vector>
 
 namespace joinery::crdt::detail {
@@ -22,9 +21,13 @@ struct stretch {
 struct selection {
     std::size_t from = 0, to = 0; ///< equal for letters that are about to be inserted
     sequence_place previous, first, last, next;
+    std::size_t start = 0, end = 0; ///< the elements up to the previous letter, and up to the last
+    /// Whether it is known that no bracket lies before the first letter, or behind the last.
+    bool touches_previous = false, touches_next = false;
+
     /// No bracket stands before or among them. The previous letter is then in all their ranges, so
     /// none of those can die.
-    bool is_plain = false;
+    bool is_plain() const { return from != to && end - start == to - from; }
 };
 
 /// The elements of a rich text, found by the offsets of its letters. Valid until the text changes.
@@ -56,14 +59,15 @@ public:
         rich_size done;
         if (at == 0) return done;
         const auto* const leaf = body_.in_order().leaf_of(in, at, done).first;
-        const bool is_ascii = leaf->size().bytes == leaf->size().letters;
+        const rich_size& here = leaf->size();
+        if (here.bytes == here.letters && in != &rich_size::count)
+            return done += in_ascii(leaf->items(), at - done.*in);
         // No unit is smaller than a byte, so a step of as many bytes as are missing is not too far.
         for (rich_items::piece rest = leaf->items(); done.*in < at;) {
             std::size_t step = at - done.*in;
             while (step < rest.size() && !characters::begins(rest.text[step])) ++step;
             const rich_items::piece some = rich_items::part(rest, 0, step);
-            done += rich_items::measure(some, is_ascii ? step - some.brackets.size()
-                                                       : characters::count(some.text));
+            done += rich_items::measure(some, characters::count(some.text));
             rest = rich_items::part(rest, step, rest.size() - step);
         }
         if (done.*in != at) throw inside_character();
@@ -98,9 +102,17 @@ public:
     /// Precondition: there is at least one.
     selection select(std::size_t from, std::size_t to) const {
         const std::size_t start = elements_for(from), end = elements_for(to);
-        const auto [previous, first] = letters_at(from, start);
-        const auto [last, next] = letters_at(to, end);
-        return {from, to, previous, first.place, last, next.place, end - start == to - from};
+        const letter_pair before = letters_at(from, start), behind = letters_at(to, end);
+        return {.from = from,
+                .to = to,
+                .previous = before.left,
+                .first = before.right,
+                .last = behind.left,
+                .next = behind.right,
+                .start = start,
+                .end = end,
+                .touches_previous = before.do_touch,
+                .touches_next = behind.do_touch};
     }
 
     /// Where the letters of some runs of this text are, which come in its order.
@@ -150,19 +162,35 @@ public:
     }
 
 private:
+    struct letter_pair {
+        sequence_place left, right;
+        bool do_touch = false;
+    };
+
+    /// The size of a leaf up to the last of n letters, if each has one byte.
+    static rich_size in_ascii(const rich_items::piece& leaf, std::size_t n) {
+        std::size_t units = n, count = n;
+        for (const auto& each : leaf.brackets) {
+            if (each.unit >= units) break;
+            units += rich_items::bracket_bytes.size();
+            ++count;
+        }
+        return {count, units, n, n, n};
+    }
     /// The letters on both sides of an offset. `elements` are those up to the left one.
-    std::pair<sequence_place, element> letters_at(std::size_t offset, std::size_t elements) const {
+    letter_pair letters_at(std::size_t offset, std::size_t elements) const {
         const auto gap = body_.gap_behind(elements);
-        const element right = elements != size().count ? element_behind(gap) : element{};
-        return {body_.in_order().before(gap),
-                right.value.end == nullptr ? right : letter_at(offset)};
+        const element next = elements != size().count ? element_behind(gap) : element{};
+        const bool do_touch = next.value.end == nullptr;
+        return {body_.in_order().before(gap), do_touch ? next.place : letter_at(offset).place,
+                do_touch};
     }
     element element_behind(const sequence_body<rich_items>::gap& gap) const {
-        element found;
-        body_.for_runs(gap, 1, [&](const sequence_place& place, const auto& one, std::size_t) {
-            found = {place, rich_items::first(one)};
-        });
-        return found;
+        const auto& leaves = body_.in_order().all();
+        const bool ends_leaf = gap.in.unit == leaves[gap.leaf]->size().units;
+        const rich_items::piece items = leaves[gap.leaf + (ends_leaf ? 1 : 0)]->items();
+        return {body_.in_order().after(gap),
+                rich_items::element_at(items, ends_leaf ? 0 : gap.in.unit)};
     }
 
     const sequence_body<rich_items>& body_;
