@@ -25,9 +25,12 @@ struct selection {
     /// Whether it is known that no bracket lies before the first letter, or behind the last.
     bool touches_previous = false, touches_next = false;
 
-    /// No bracket stands before or among them. The previous letter is then in all their ranges, so
-    /// none of those can die.
-    bool is_plain() const { return from != to && end - start == to - from; }
+    /// Whether each letter is in the same ranges as the previous or the next letter. None of those
+    /// ranges can die then.
+    bool is_plain() const {
+        const std::size_t brackets = (end - start) - (to - from); // before or among the letters
+        return from != to && brackets <= (touches_next ? 1U : 0U);
+    }
 };
 
 /// The elements of a rich text, found by the offsets of its letters. Valid until the text changes.
