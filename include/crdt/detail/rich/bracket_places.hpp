@@ -52,8 +52,8 @@ inline dot range_id(const sequence_place& place, const bracket& end) {
     return {step.owner, step.birth - (end.opens() ? 0 : 1)};
 }
 
-/// A place_finder for the letters of a rich text. A neighbour that is a bracket counts as the letter
-/// that it hangs on.
+/// A place_finder for the letters of a rich text. A neighbour that is a bracket counts as the
+/// letter that it hangs on.
 class letter_place_finder {
 public:
     letter_place_finder(const sequence_place& left, const sequence_place& right, replica_id self,

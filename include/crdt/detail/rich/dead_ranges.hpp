@@ -17,7 +17,7 @@ namespace joinery::crdt::detail {
 /// gives them a new range.
 ///
 /// Cost       O(log n) for each range that decides one of the letters, or lies within them. For
-///            each that loses letters, the same for the brackets up to the nearest one that it keeps.
+///            each that loses letters, the same for the brackets up to the nearest letter it keeps.
 class dead_ranges {
 public:
     dead_ranges(const rich_view& text, const range_tree& ranges, const selection& edited)
