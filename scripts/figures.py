@@ -362,6 +362,33 @@ MOVES_AND_UNDO: Tables = {
     "the delta of that undo": beside_loro("undo_history: bytes to undo erasing all", 1e-3),
 }
 
+RICH_SIDES = ("", ", Loro", ", Loro without history", ", yrs")
+
+
+def sentence_after(edits: str, sides: Sequence[str] = RICH_SIDES) -> Line:
+    return fixed(0, *each(f"rich_text: a sentence after {edits}{{}}", sides))
+
+
+def with_marks(row: str, scale: float = 1) -> Line:
+    return beside_loro("rich_text with 1,000 marks: " + row, scale, *RICH_SIDES[2:])
+
+
+RICH_TEXT: Tables = {
+    "a sentence after 1,000 toggles": sentence_after("1,000 toggles"),
+    "that sentence after 10,000": sentence_after("10,000 toggles", ("", ", yrs")),
+    "a sentence after 1,000 removed": sentence_after("1,000 comments"),
+    "each mark in the real text": with_marks("bytes of a mark"),
+    "the delta of a mark": with_marks("bytes of its delta"),
+    "adding a mark": with_marks("a mark"),
+    "typing a letter": with_marks("a keystroke at its end"),
+    "receiving it": with_marks("a received keystroke at its end"),
+    "reading all spans": with_marks("all spans", 1e-3),
+    "opening, with all spans": with_marks("open", 1e-3),
+    "typing without marks": ["rich_text typed: an edit over text"],
+    "importing each of 10,000": beside_loro("rich_text import, 10,000 random: a mark"),
+    "importing each of 100,000": ["rich_text import, 100,000 random: a mark"],
+}
+
 COMPILERS = ("clang++ -O0", "g++ -O2")
 
 
@@ -645,7 +672,9 @@ README: Tables = {
 }
 
 PAGES = {
-    "docs/performance.md": APPS | MERKLE | SYNC | DOCUMENT_SETS | GOSSIP | CRDTS | MOVES_AND_UNDO,
+    "docs/performance.md": (
+        APPS | MERKLE | SYNC | DOCUMENT_SETS | GOSSIP | CRDTS | RICH_TEXT | MOVES_AND_UNDO
+    ),
     "docs/compile-times.md": COMPILING,
     "docs/checkpointer/performance.md": CHECKPOINTER | KEYED_STATE | CONSUMER,
     "docs/extras/performance.md": JOBS | REPLICAS | SHARDS | OTHER_EXTRAS,
