@@ -284,7 +284,7 @@ def check_images(editors, anna, bert):
     editors.all_show("two equal images", f"See: <image|{OBJECT * 2}>.\n")
     with editors.apart():
         anna.after(OBJECT).type(" and ")
-        bert.select(f": {OBJECT}").press("Backspace").select("See").press("b", CONTROL)
+        bert.select("See").press("b", CONTROL).select(f": {OBJECT}").press("Backspace")
     editors.all_show("typing between images meets the erasure of one",
                      f"<bold|See> and <image|{OBJECT}>.\n")
 
