@@ -73,7 +73,10 @@ private:
         const bunch_node* const bunch = first_bunch(neighbour);
         return side_of(bunch) == side ? base_of(bunch) : neighbour;
     }
+    /// The letter that a bracket hangs on need not exist, so its bunch may be a forged one in our
+    /// name, which was born after our next dot.
     bool fits(const new_place& found) const {
+        if (!found.hangs && found.in->step.birth > counter_) return false;
         const bunch_path path =
             found.hangs ? bunch_path(found.in, found.how) : bunch_path(found.in);
         const sequence_place first{path.get(), found.first};
