@@ -77,29 +77,32 @@ std::string show_runs(const Store& of) {
     return listed(all);
 }
 
-template <class T>
-concept any_text = std::same_as<T, crdt::text> || std::same_as<T, crdt::rich_text>;
-
-template <any_text Text>
-struct show_type<Text> {
-    static std::string of(const Text& t) {
+struct show_text {
+    static std::string of(const auto& t) {
         return object({{"context", show(t.context())}, {"runs", show_runs(t.content())}});
     }
 };
+template <>
+struct show_type<crdt::text> : show_text {};
+template <>
+struct show_type<crdt::rich_text> : show_text {};
 template <class T>
 struct show_type<crdt::list<T>> {
     static std::string of(const crdt::list<T>& l) {
         return object({{"context", show(l.context())}, {"runs", show_runs(l.content())}});
     }
 };
-template <class K, any_text Text>
-struct show_type<crdt::or_map<K, Text>> {
-    static std::string of(const crdt::or_map<K, Text>& m) {
+struct show_map_of_texts {
+    static std::string of(const auto& m) {
         std::vector<std::string> keys;
         for (const auto& [key, value] : m) keys.push_back(listed({show(key), show_runs(value)}));
         return object({{"context", show(m.context())}, {"keys", listed(keys)}});
     }
 };
+template <class K>
+struct show_type<crdt::or_map<K, crdt::text>> : show_map_of_texts {};
+template <class K>
+struct show_type<crdt::or_map<K, crdt::rich_text>> : show_map_of_texts {};
 
 namespace {
 
