@@ -161,8 +161,8 @@ TEST_CASE("the order of a list, any key and the last digit of a counter make a d
         return in.call<State>({"diff", in / "a", in / "b"});
     };
     using list = crdt::list<std::string>;
-    CHECK(diff(board{crdt::from_json<list>(R"(["a,]","b\""])"), {}},
-               board{crdt::from_json<list>(R"(["b\"","a,]"])"), {}}) ==
+    CHECK(diff(board{crdt::from_json<list>(R"(["a,]","b\""])"), {}, {}},
+               board{crdt::from_json<list>(R"(["b\"","a,]"])"), {}, {}}) ==
           "the same values, in another order\n");
     CHECK(diff(crdt::from_json<cart>(R"({"prices":{"a\u0000b":1}})"),
                crdt::from_json<cart>(R"({"prices":{"a\u0000c":1}})")) ==
